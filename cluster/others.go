@@ -163,8 +163,9 @@ func (c *Coordinator) evict(p group.Peer, wait time.Duration) {
 	if !c.sleep(wait) {
 		return
 	}
+	patience := time.Now().Add(busyGrace(len(c.Log.Of(p.Member))))
 	for c.member.Lease().Held() { // or this node itself should have been taken out
-		switch c.judge(c.member.State(), p) {
+		switch c.judge(c.member.State(), p, time.Now().Before(patience)) {
 		case leaveIt:
 			return
 		case evictIt:
@@ -177,18 +178,27 @@ func (c *Coordinator) evict(p group.Peer, wait time.Duration) {
 	}
 }
 
+// busyGrace is how much longer a lost node with so many connectors and tasks is waited for if its
+// process exists. A large process that is short of CPU stands still for a second while it collects
+// garbage, and starting all its work again costs more than this wait.
+func busyGrace(units int) time.Duration {
+	const few, each, most = 100, 5 * time.Millisecond, 4 * time.Second
+	return min(time.Duration(max(0, units-few))*each, most)
+}
+
 // answerer is gossip that can ask a node itself instead of those who talk of it.
 type answerer interface {
 	Answers(node, boot, addr string) bool
+	Listens(addr string) bool
 }
 
 // answers reports whether a node that gossip has lost answers this one all the same.
 // Gossip is hearsay: nodes that come back from a partition have everybody else told
 // dead, and a node that is taken out by that while Kafka does not reach it hears of it
-// only when its lease ends.
-func (c *Coordinator) answers(p group.Peer) bool {
+// only when its lease ends. Within the grace, an open port counts as an answer.
+func (c *Coordinator) answers(p group.Peer, grace bool) bool {
 	a, ok := c.Gossip.(answerer)
-	return ok && a.Answers(p.ID, p.Boot, p.Gossip)
+	return ok && (a.Answers(p.ID, p.Boot, p.Gossip) || grace && a.Listens(p.Gossip))
 }
 
 // verdict is on a node that gossip has lost.
@@ -200,7 +210,7 @@ const (
 	evictIt
 )
 
-func (c *Coordinator) judge(st *group.State, p group.Peer) verdict {
+func (c *Coordinator) judge(st *group.State, p group.Peer, grace bool) verdict {
 	if _, there := st.Peer(p.Member); !there || st.Member == "" || c.Gossip.Sees(p.Boot) {
 		return leaveIt // somebody has done it, or has taken this node out, or it lives
 	}
@@ -214,7 +224,7 @@ func (c *Coordinator) judge(st *group.State, p group.Peer) verdict {
 	if len(st.Peers) > 2 && c.Gossip.Silence() > freshAnswer {
 		return askAgain
 	}
-	if c.answers(p) {
+	if c.answers(p, grace) {
 		return askAgain // until gossip sees it again, or it does not answer
 	}
 	return evictIt

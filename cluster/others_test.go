@@ -20,6 +20,9 @@ func (f fixedGossip) Answers(node, boot, addr string) bool {
 	return boot == f.answers && boot == "boot-"+node && addr == node+":7946"
 }
 
+// Listens says that the process of d exists.
+func (f fixedGossip) Listens(addr string) bool { return addr == "d:7946" }
+
 func (f fixedGossip) Sees(boot string) bool  { return slices.Contains(f.sees, boot) }
 func (f fixedGossip) Silence() time.Duration { return f.silence }
 func (f fixedGossip) Unreachable() []string  { return nil }
@@ -58,9 +61,25 @@ func TestEvictionIsJudged(t *testing.T) {
 			for _, id := range row.group {
 				st.Peers = append(st.Peers, group.Peer{Member: id, Node: group.Node{ID: id, Boot: "boot-" + id}})
 			}
-			if got := c.judge(st, group.Peer{Member: "d", Node: group.Node{ID: "d", Boot: "boot-d", Gossip: "d:7946"}}); got != row.want {
+			if got := c.judge(st, group.Peer{Member: "d", Node: group.Node{ID: "d", Boot: "boot-d", Gossip: "d:7946"}}, false); got != row.want {
 				t.Errorf("judged %v, want %v", got, row.want)
 			}
 		})
+	}
+}
+
+// TestBusyNodeHasGrace: a lost node with much work is waited for, unless its process is gone.
+func TestBusyNodeHasGrace(t *testing.T) {
+	c := NewCoordinator(CoordinatorOptions{Gossip: fixedGossip{}, Logger: slog.New(slog.DiscardHandler)})
+	for id, want := range map[string]verdict{"d": askAgain, "killed": evictIt} {
+		lost := group.Peer{Member: id, Node: group.Node{ID: id, Boot: "boot-" + id, Gossip: id + ":7946"}}
+		if got := c.judge(&group.State{Member: "a", Peers: []group.Peer{{Member: "a"}, lost}}, lost, true); got != want {
+			t.Errorf("%s: judged %v, want %v", id, got, want)
+		}
+	}
+	for units, want := range map[int]time.Duration{0: 0, 100: 0, 300: time.Second, 5000: 4 * time.Second} {
+		if got := busyGrace(units); got != want {
+			t.Errorf("%d units: %v, want %v", units, got, want)
+		}
 	}
 }

@@ -19,6 +19,12 @@ func TestAnswers(t *testing.T) {
 		if n[0].Answers(name, "b9", n[1].Addr()) {
 			t.Error("a node answers for another life")
 		}
+		if !n[0].Listens(n[1].Addr()) {
+			t.Error("the port of a node that is there is not open")
+		}
+		if _ = n[2].Close(); n[0].Listens(n[2].Addr()) {
+			t.Error("the port of a node that has ended is open")
+		}
 		w.hub.Isolate(n[1].Addr())
 		if n[0].Answers(name, "b2", n[1].Addr()) {
 			t.Error("a node that is cut off answers")

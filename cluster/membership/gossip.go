@@ -111,6 +111,7 @@ func (o *Options) defaults() error {
 type Gossip struct {
 	o     Options
 	m     *memberlist.Memberlist
+	wire  *wire
 	t     *table
 	d     *delegate
 	s     *seeds
@@ -160,6 +161,7 @@ func Start(o Options) (_ *Gossip, err error) {
 	g.grace = 3*time.Duration(o.SuspicionMult)*o.ProbeInterval + time.Second
 
 	w := &wire{ctx: ctx}
+	g.wire = w
 	var words *scribe
 	var ip net.IP
 	var port int
@@ -196,6 +198,7 @@ func Start(o Options) (_ *Gossip, err error) {
 	c.BindPort = port
 	c.AdvertiseAddr, c.AdvertisePort = ip.String(), port
 	c.TCPTimeout = streamTime
+	c.EnableCompression = false // it allocates 64 kB for a probe of 100 bytes; every node reads both forms
 	c.ProbeInterval, c.ProbeTimeout = o.ProbeInterval, o.ProbeTimeout
 	c.GossipInterval, c.SuspicionMult = o.GossipInterval, o.SuspicionMult
 	// memberlist's 6 and 8 let a node that is cut off, and so hears no second opinion,
@@ -305,6 +308,17 @@ func (g *Gossip) Answers(node, boot, addr string) bool {
 	}
 	_, err = g.m.Ping(Meta{Node: node, Boot: boot}.name(), at)
 	return err == nil
+}
+
+// Listens reports whether a process has the gossip port at addr open. Its machine answers that,
+// however busy the process is. It may block for ProbeTimeout.
+func (g *Gossip) Listens(addr string) bool {
+	conn, err := g.wire.DialTimeout(addr, g.o.ProbeTimeout)
+	if err != nil {
+		return false
+	}
+	_ = conn.Close() // nothing was sent
+	return true
 }
 
 // Silence returns how long no peer has answered a probe of this node, 0 while it has

@@ -11,6 +11,9 @@ import (
 
 const keysDiffer = "gossip.secret.keys differ"
 
+// emptyStream begins the line about a connection that was closed before it carried anything.
+const emptyStream = `discarding stream with unacceptable label ""`
+
 const (
 	linesQueue = 256  // of memberlist's lines that wait for the log; more are dropped and counted
 	mostTold   = 1024 // hosts that something was said about; outside bytes can name any number
@@ -119,7 +122,7 @@ func translate(text string) (key, say string) {
 		return "keys " + from, "gossip from " + from + " cannot be decrypted: " + keysDiffer
 	case strings.HasPrefix(text, "msg type (") && has("not supported from="):
 		return "keys " + from, "gossip from " + from + " is not understood: it is encrypted and this node has no gossip.secret.keys, or it is not gossip"
-	case has("unacceptable label"):
+	case has("unacceptable label") && !strings.HasPrefix(text, emptyStream):
 		label := `""`
 		if m := labelRE.FindStringSubmatch(text); m != nil {
 			label = m[1]
@@ -145,6 +148,7 @@ func usual(text string) bool {
 		"Failed to send nack", "Failed to forward ack", "Failed fallback TCP ping", "Failed to send error",
 		"Failed UDP ping", "Push/Pull with", "Got ping for unexpected node", "Refuting", "failed to join",
 		"failed to receive", "Failed to push local state", "Failed to read remote state", "Conflicting address",
+		emptyStream,
 	} {
 		if strings.HasPrefix(text, p) {
 			return true

@@ -48,6 +48,12 @@ func (g *gossip) Answers(node, boot, addr string) bool {
 	return m != nil && m.Answers(node, boot, addr)
 }
 
+// Listens asks a node's machine, as [membership.Gossip.Listens] does.
+func (g *gossip) Listens(addr string) bool {
+	m := g.get()
+	return m != nil && m.Listens(addr)
+}
+
 // Unreachable implements [cluster.Gossip].
 func (g *gossip) Unreachable() []string {
 	if m := g.get(); m != nil {
