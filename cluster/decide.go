@@ -35,15 +35,13 @@ func (c *Coordinator) decideSoon(l *leading) time.Duration {
 	c.stepped = c.poked.Load()
 	c.beside(&c.busy.deciding, func() {
 		// What comes in a burst is decided together.
-		if !c.sleep(max(decidePause, pauseAfter(c.lookTook))) {
+		if !c.sleep(max(decidePause, min(burstShare*c.lookTook, idleTick)-time.Since(c.lookEnded))) {
 			return
 		}
 		ctx, cancel := context.WithTimeout(c.ctx, decideTimeout)
 		defer cancel()
 		next, err := c.decide(ctx, l)
-		if next == idleTick { // nothing waits, and what changes has the loop look at once
-			next = max(next, decideShare*c.lookTook)
-		}
+		next = min(next, max(idleTick, decideShare*c.lookTook)) // what changes has the loop look at once
 		if err != nil && c.ctx.Err() == nil {
 			seldom.Log(c.Logger, slog.LevelWarn, "writing to the assignment log; it is tried again", "err", err)
 			c.sleep(retryPause)
@@ -58,10 +56,13 @@ func (c *Coordinator) decideSoon(l *leading) time.Duration {
 
 const (
 	decidePause = 3 * time.Millisecond
-	// decideShare is how many times as long as a decision the pause after it is, at
-	// least, when nothing has changed: a look at everything takes a while in a cluster
+	// decideShare is how many times as long as a decision the pause after it is
+	// when nothing changes or is due: a look at everything takes a while in a cluster
 	// with thousands of connectors.
-	decideShare   = 200
+	decideShare  = 1000
+	longestPause = 30 * time.Second
+	// burstShare is the same while changes follow each other, up to idleTick.
+	burstShare    = 20
 	decideTimeout = 15 * time.Second
 
 	gossipKeyBytes = 32 // AES-256
@@ -111,7 +112,7 @@ func (c *Coordinator) decide(ctx context.Context, l *leading) (next time.Duratio
 		r.records = append(r.records, c.Log.KeysRecord([][]byte{key}, r.now))
 	}
 	r.work()
-	c.lookTook = time.Since(begun)
+	c.lookTook, c.lookEnded = time.Since(begun), time.Now()
 	if len(r.records) > 0 {
 		if err := c.append(ctx, l, r.records...); err != nil {
 			return 0, err
@@ -133,7 +134,7 @@ func (r *round) work() {
 
 func (c *Coordinator) newRound() *round {
 	r := &round{c: c, now: time.Now(), st: c.member.State(), snap: c.Configs.Snapshot(), log: c.Log.Units(), told: c.Log.Told(), drains: c.Log.Nodes(),
-		live: make(map[string]group.Peer), byNode: make(map[string]group.Peer), lingers: make(map[string]bool), alive: make(map[string]bool), stopping: make(map[string][]assign.Unit), next: idleTick}
+		live: make(map[string]group.Peer), byNode: make(map[string]group.Peer), lingers: make(map[string]bool), alive: make(map[string]bool), stopping: make(map[string][]assign.Unit), next: longestPause}
 	r.jars = jarClasses(r.st.Peers)
 	c.mu.Lock()
 	r.acked = maps.Clone(c.acked)

@@ -35,7 +35,10 @@ func (r *round) tell() {
 			why = e.Reason
 		case r.lingers[e.Member]:
 			why, epoch = waits(u, "node %s is not in the cluster's group any more; another one starts it when that one must have stopped", e.Node), e.Stay()
-		case alive && e.State == assign.Assigned && since > startSlack && since < startSlack+startTold:
+		case alive && e.State == assign.Assigned && since <= startSlack:
+			r.next = min(r.next, max(startSlack-since, idleTick))
+			continue
+		case alive && e.State == assign.Assigned && since < startSlack+startTold && !r.hasReported(u, e):
 			why, epoch = waits(u, "node %s has been starting it since %s", e.Node, time.UnixMilli(e.At).UTC().Format(time.RFC3339)), e.Offset-1
 		default:
 			continue
@@ -50,6 +53,12 @@ func (r *round) tell() {
 		}
 		r.c.herder.putStatus(u, &epoch, state, why)
 	}
+}
+
+// hasReported reports whether the owner of a unit has written a status since it got it.
+func (r *round) hasReported(u Unit, e assign.Entry) bool {
+	st, ok := r.c.herder.status(u)
+	return ok && st.Epoch != nil && *st.Epoch >= e.Offset
 }
 
 // waits words why a unit does not run, as the trace of its status.
