@@ -271,6 +271,13 @@ type PreCommitter interface {
 	PreCommit(ctx context.Context, offsets map[TopicPartition]int64) (map[TopicPartition]int64, error)
 }
 
+// Passive is implemented by sink tasks that do nothing by time.
+type Passive interface {
+	// Passive reports whether the task can do without empty batches and commits at every
+	// interval. Once all its records are committed, the worker then calls it once a minute.
+	Passive() bool
+}
+
 // SlowCommitter is implemented by sink tasks for which each Flush or PreCommit is work, such as
 // a file that ends with it.
 type SlowCommitter interface {

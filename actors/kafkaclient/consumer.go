@@ -49,6 +49,9 @@ func (b *build) group(v value) {
 		kgo.HeartbeatInterval(millis(heartbeat.n)),
 		kgo.RebalanceTimeout(max(s.MaxPollInterval, least)),
 	)
+	if b.env.FetchBytes > 0 && !heartbeat.set && session.n >= 3*heartbeat.n && !b.keepsPartitions() {
+		b.add(heartbeatsTogether(millis(heartbeat.n), millis(session.n))...)
+	}
 	if len(balancers) > 0 {
 		b.add(kgo.Balancers(balancers...))
 	}

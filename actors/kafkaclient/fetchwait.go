@@ -42,7 +42,12 @@ func (w *fetchWait) next() time.Duration {
 	if cl := w.client.Load(); cl == nil || len(cl.PauseFetchPartitions(nil)) > 0 {
 		return leastFetchWait
 	}
-	return clamp(time.Since(time.Unix(0, w.moved.Load())), leastFetchWait, mostFetchWait)
+	now := time.Now()
+	if quiet := now.Sub(time.Unix(0, w.moved.Load())); quiet < mostFetchWait {
+		return max(quiet, leastFetchWait)
+	}
+	// The fetches of idle sinks end together, at a full second: the process wakes up once for many.
+	return now.Add(mostFetchWait).Truncate(time.Second).Sub(now)
 }
 
 // dial returns a dial function with whose connections fetches wait as they should.

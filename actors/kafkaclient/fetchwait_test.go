@@ -40,7 +40,7 @@ func TestFetchWait(t *testing.T) {
 			for _, step := range []struct {
 				quiet time.Duration
 				want  int32
-			}{{0, 500}, {300 * time.Millisecond, 500}, {700 * time.Millisecond, 1000}, {time.Second, 2000}, {time.Minute, 5000}} {
+			}{{0, 500}, {300 * time.Millisecond, 500}, {700 * time.Millisecond, 1000}, {time.Second, 2000}, {time.Minute, 5000}, {200 * time.Millisecond, 4800}, {800 * time.Millisecond, 5000}} {
 				time.Sleep(step.quiet)
 				given := format.AppendRequest(nil, req, 7)
 				before := slices.Clone(given)

@@ -7,15 +7,23 @@ import (
 	"net"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/plugin/kslog"
+
 	"github.com/troupeio/troupe/actors/seldom"
 )
 
 // warnings passes on what is at least a warning, once and then seldom, but for what a
-// [Contact] says in words for users. franz-go asks the logger for its level and spares
-// itself the rest, so that a worker at debug isn't flooded by its clients.
-func warnings(log *slog.Logger, pace *seldom.Pace) *slog.Logger {
-	return slog.New(atWarn{log.Handler(), pace})
+// [Contact] says in words for users.
+func warnings(log *slog.Logger, pace *seldom.Pace) kgo.Logger {
+	return clientLog{kslog.New(slog.New(atWarn{log.Handler(), pace}))}
 }
+
+type clientLog struct{ kgo.Logger }
+
+// Level implements [kgo.Logger]. The client asks several times for each request and spares itself
+// the rest, so that a worker at debug isn't flooded by its clients.
+func (clientLog) Level() kgo.LogLevel { return kgo.LogLevelWarn }
 
 type atWarn struct {
 	slog.Handler
@@ -44,10 +52,6 @@ func (h atWarn) Handle(ctx context.Context, r slog.Record) error {
 		return nil
 	}
 	return h.Handler.Handle(ctx, r)
-}
-
-func (h atWarn) Enabled(ctx context.Context, level slog.Level) bool {
-	return level >= slog.LevelWarn && h.Handler.Enabled(ctx, level)
 }
 
 func (h atWarn) WithAttrs(attrs []slog.Attr) slog.Handler {

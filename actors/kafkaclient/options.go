@@ -13,7 +13,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/plugin/kslog"
 
 	"github.com/troupeio/troupe/actors/seldom"
 )
@@ -240,7 +239,7 @@ func (b *build) contact() {
 		pace = &seldom.Pace{}
 	}
 	b.out.Contact = &Contact{log: shared, pace: pace, settings: settings{kind: b.kind, own: b.env.own, protocol: b.values["security.protocol"].text, lacks: b.env.Lacks}}
-	b.add(kgo.WithLogger(kslog.New(warnings(log, pace))), kgo.WithHooks(b.out.Contact))
+	b.add(kgo.WithLogger(warnings(log, pace)), kgo.WithHooks(b.out.Contact))
 	if b.env.Line != nil {
 		b.env.Line.contact = b.out.Contact
 	}

@@ -15,6 +15,8 @@ const (
 	longCalm = 2 * time.Minute
 	// worthReturning is the least that is given back: a collection costs something, too.
 	worthReturning = 16 << 20
+	// returnShare is how many times as long as our own collection the pause before the next one is.
+	returnShare = 500
 	// heldByFew is what a process with little to do holds. One that holds more may have let go of it since.
 	heldByFew = 96 << 20
 )
@@ -29,6 +31,7 @@ type returner struct {
 	next  time.Duration // until memory is looked at again after our own collection
 	own   bool          // the next collection that is told of is our own
 	kept  uint64        // what the process held after the last time
+	again time.Time     // before then only a burst is worth another collection
 }
 
 // collected is called after each collection.
@@ -47,15 +50,22 @@ func (r *returner) collected() {
 }
 
 // giveBack collects and returns what is free, when the process holds more than after
-// the last time, or still much: then it is looked at again after twice the time.
+// the last time, or still much: then it is looked at again after twice the time or more.
 func (r *returner) giveBack() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if have := held(); have < r.kept+r.kept/4+worthReturning && have < heldByFew {
+	have := held()
+	if have < r.kept+r.kept/4+worthReturning && have < heldByFew {
 		return
 	}
-	r.own, r.next = true, min(2*r.next, longCalm)
+	if early := time.Until(r.again); early > 0 && have < 2*r.kept { // a heap doubles without a burst too
+		r.timer.Reset(early)
+		return
+	}
+	begun := time.Now()
 	debug.FreeOSMemory()
+	r.own, r.next = true, min(2*r.next, longCalm)
+	r.again = begun.Add(min(returnShare*time.Since(begun), longCalm))
 	r.kept = held()
 }
 

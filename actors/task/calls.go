@@ -51,6 +51,11 @@ func (i *incarnation) lookAtCalls() {
 	i.waits.set(waitBusy, "")
 }
 
+// isIdle reports whether the task has nothing in flight and is in no call but poll.
+func (i *incarnation) isIdle() bool {
+	return i.credit.inUse() == 0 && i.calls[callStart].Load() == 0 && i.calls[callPut].Load() == 0
+}
+
 // waitForRecord is told by the error handling that an operation on a record is tried again,
 // and with "" that this is over.
 func (i *incarnation) waitForRecord(reason string) { i.waits.set(waitRecord, reason) }
@@ -83,13 +88,13 @@ func (s *stuck) at(open bool, done int64) bool {
 // goesOn reports whether there is nothing to wait for.
 func (s *stuck) goesOn() bool { return time.Since(s.since) < patience || s.since.IsZero() }
 
-// look is the source's.
-func (r *sourceRun) look() {
+// look is the source's. It reports whether the task is idle.
+func (r *sourceRun) look() bool {
 	r.lookAtCalls()
 	r.lookAtProgress("the producer, which waits for Kafka")
 	sender := r.sender.Load()
 	if sender == nil {
-		return
+		return false
 	}
 	active := r.ledger.Active()
 	why := r.unsent.at(active > 0 && !sender.Idle(), r.ledger.In.Load()-active)
@@ -103,6 +108,7 @@ func (r *sourceRun) look() {
 	case r.unsent.goesOn():
 		r.waits.set(waitKafka, "")
 	}
+	return active == 0 && r.isIdle()
 }
 
 // again is what the log and the trace say of an operation that is tried again.

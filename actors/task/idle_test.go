@@ -70,11 +70,12 @@ func TestBeat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(137 * time.Millisecond)
 		for _, every := range []time.Duration{time.Second, 1100 * time.Millisecond, time.Minute} {
-			b := newBeat(every)
+			var b beat
+			tick := b.start(every, time.Hour)
 			for last := time.Now(); time.Since(last) < time.Hour && !t.Failed(); {
 				begun := time.Now()
-				<-b.C
-				b.again()
+				<-tick
+				b.again(false)
 				if took := time.Since(begun); took > every || took <= every-beatGrid {
 					t.Errorf("a tick after %v, of %v", took, every)
 				}
@@ -84,10 +85,11 @@ func TestBeat(t *testing.T) {
 			}
 			b.stop()
 		}
-		b := newBeat(20 * time.Millisecond)
+		var b beat
+		tick := b.start(20*time.Millisecond, time.Hour)
 		defer b.stop()
 		begun := time.Now()
-		<-b.C
+		<-tick
 		if took := time.Since(begun); took != 20*time.Millisecond {
 			t.Errorf("a short interval took %v", took)
 		}
@@ -107,4 +109,24 @@ func TestIdleTaskIsSmall(t *testing.T) {
 	if n := r.AllocedBytesPerOp(); n > 12<<10 {
 		t.Errorf("a source and a sink take %d bytes", n)
 	}
+}
+
+// TestBeatRests: a beat that finds nothing to do slows down, and work brings its interval back at once.
+func TestBeatRests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var b beat
+		tick := b.start(time.Second, time.Minute)
+		defer b.stop()
+		for range 2 {
+			for _, want := range []time.Duration{time.Second, time.Second, time.Second, time.Minute, time.Minute} {
+				begun := time.Now()
+				<-tick
+				if b.again(true); time.Since(begun) != want {
+					t.Errorf("a tick after %v, want %v", time.Since(begun), want)
+				}
+			}
+			time.Sleep(10 * time.Second)
+			b.wake()
+		}
+	})
 }

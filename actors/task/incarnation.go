@@ -26,15 +26,16 @@ type incarnation struct {
 	pollCtx  context.Context //nolint:containedctx // ends when the task is asked to stop
 	stopPoll context.CancelFunc
 
-	sys    *actor.ActorSystem
-	stages []*stage
-	credit *credit
-	gate   *gate
-	plugin *plugin
-	pool   batchPool
-	waits  *waits
-	stall  stuck                   // of look
-	calls  [callKinds]atomic.Int64 // when the present call began, in nanoseconds; 0: there is none
+	sys     *actor.ActorSystem
+	stages  []*stage
+	credit  *credit
+	gate    *gate
+	plugin  *plugin
+	pool    batchPool
+	waits   *waits
+	commits beat
+	stall   stuck                   // of look
+	calls   [callKinds]atomic.Int64 // when the present call began, in nanoseconds; 0: there is none
 
 	failOnce sync.Once
 	broken   chan struct{}                    // closed at the first failure
@@ -151,6 +152,8 @@ func (i *incarnation) transformBy(chain *pipeline.Chain, b *pipeline.Batch, topi
 // takeCredit books a batch that enters, giveCredit one that is done with.
 func (i *incarnation) takeCredit(bytes int64) {
 	i.credit.take(bytes)
+	i.commits.wake()
+	i.waits.ticks.wake()
 	i.common.Metrics.Credit.Store(i.credit.inUse())
 }
 

@@ -137,6 +137,13 @@ func (l *Lag) forget(parts ...connectors.TopicPartition) {
 // that is idle ask Kafka.
 const interest = 2 * time.Minute
 
+// wanted reports whether somebody has asked lately.
+func (l *Lag) wanted() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.Since(l.asked) <= interest
+}
+
 // endsAge is how old the knowledge of a partition's end may be while nothing is read from it.
 const endsAge = 10 * time.Second
 
@@ -146,9 +153,6 @@ func (l *Lag) outdated(owned []connectors.TopicPartition, still bool) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var out []string
-	if time.Since(l.asked) > interest {
-		return nil
-	}
 	for _, tp := range owned {
 		b := l.parts[tp]
 		if b != nil && (time.Since(b.told) < endsAge || !still && b.end <= b.put) {
@@ -163,6 +167,9 @@ func (l *Lag) outdated(owned []connectors.TopicPartition, still bool) []string {
 
 // lookAtEnds asks where partitions end of which no record comes that would tell it.
 func (r *sinkRun) lookAtEnds() {
+	if !r.Metrics.Lag.wanted() {
+		return
+	}
 	owned := r.put.ownedPartitions()
 	paused, _ := r.gate.state()
 	topics := r.Metrics.Lag.outdated(owned, paused)

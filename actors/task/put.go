@@ -188,8 +188,8 @@ func (r *sinkRun) runPut() {
 		return
 	case <-r.up:
 	}
-	t := newBeat(r.FlushInterval)
-	defer t.stop()
+	tick := r.commits.start(r.FlushInterval, restingCommits)
+	defer r.commits.stop()
 	quiet := true
 	failed := func(err error) {
 		r.put.hurry.Store(true)
@@ -205,6 +205,7 @@ func (r *sinkRun) runPut() {
 				continue
 			}
 			if m.barrier != nil {
+				r.commits.wake()
 				if err := r.atBarrier(m.barrier); err != nil {
 					failed(err)
 				}
@@ -224,8 +225,8 @@ func (r *sinkRun) runPut() {
 			if err := r.atOnce(b); err != nil {
 				failed(err)
 			}
-		case <-t.C:
-			t.again()
+		case <-tick:
+			r.commits.again(r.mayRest())
 			r.pool.release()
 			if r.put.hurry.Load() || len(r.put.open) == 0 || !r.allowed() {
 				continue
@@ -251,6 +252,23 @@ func (r *sinkRun) runPut() {
 			}
 		}
 	}
+}
+
+// mayRest reports whether the plugin needs no call until records come: it does nothing by time,
+// and all that it was given is committed.
+func (r *sinkRun) mayRest() bool {
+	if p, ok := r.parts.Load().Task.(connectors.Passive); !ok || !p.Passive() || !r.isIdle() {
+		return false
+	}
+	s := &r.put
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for tp, cur := range s.current {
+		if at, ok := s.committed[tp]; !ok || at != cur.Offset {
+			return false
+		}
+	}
+	return true
 }
 
 // commitIsDue reports whether it is time for a commit, which comes with each beat for most

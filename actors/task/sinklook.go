@@ -12,13 +12,13 @@ import (
 	"github.com/troupeio/troupe/actors/kafkaclient"
 )
 
-// look finds out what the sink waits for.
-func (r *sinkRun) look() {
+// look finds out what the sink waits for. It reports whether the task is idle.
+func (r *sinkRun) look() bool {
 	r.lookAtCalls()
 	r.lookAtProgress("the sink, which waits to put them again")
 	parts := r.parts.Load()
 	if parts == nil {
-		return
+		return false
 	}
 	if parts.DLQ != nil {
 		r.lookAtLetters(parts.DLQ)
@@ -26,7 +26,7 @@ func (r *sinkRun) look() {
 	select {
 	case <-r.up:
 	default:
-		return // there is no client yet
+		return false // there is no client yet
 	}
 	r.lookAtEnds()
 	none := r.put.partitions() == 0
@@ -46,6 +46,7 @@ func (r *sinkRun) look() {
 	case r.idle.goesOn():
 		r.waits.set(waitKafka, "")
 	}
+	return r.isIdle() && r.idle.since.IsZero() && r.mute.since.IsZero() && parts.Contact.Trouble(0) == ""
 }
 
 // unseen reports whether the client has not seen one of the topics.

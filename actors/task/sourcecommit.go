@@ -105,26 +105,37 @@ func (r *sourceRun) commitRecords(of receipt) bool {
 
 // commitLoop has the offsets of the acknowledged prefix stored at every interval.
 func (r *sourceRun) commitLoop() {
-	t := newBeat(r.FlushInterval)
-	defer func() { t.stop() }()
+	tick := r.commits.start(r.FlushInterval, restingCommits)
+	defer r.commits.stop()
 	for {
 		select {
 		case <-r.ctx.Done():
 			return
 		case every := <-r.pace:
-			t.stop()
-			t = newBeat(every)
-		case <-t.C:
-			t.again()
+			tick = r.commits.start(every, restingCommits)
+		case <-tick:
+			r.commits.again(r.mayRest())
 			select {
 			case <-r.broken: // the final commit is end's
 				return
 			default:
 				r.pool.release()
-				r.delivery.commit()
+				if !r.delivery.commit() {
+					r.commits.wake()
+				}
 			}
 		}
 	}
+}
+
+// mayRest reports whether commits can wait for the next batch: nothing is in flight, and the
+// plugin does not hear of them.
+func (r *sourceRun) mayRest() bool {
+	if !r.up.Load() || !r.isIdle() {
+		return false
+	}
+	_, hears := r.parts.Load().Task.(connectors.Committer)
+	return !hears
 }
 
 // tellCommitted tells the plugin that offsets were stored.

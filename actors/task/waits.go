@@ -18,18 +18,19 @@ import (
 type waits struct {
 	log  *slog.Logger
 	pace *seldom.Pace
-	name string            // of the connector: another one's wait is another
-	tell func(text string) // has the status show it; "" when nothing is waited for any more
-	look func()            // finds out what nobody says by itself
+	name string             // of the connector: another one's wait is another
+	tell func(text string)  // has the status show it; "" when nothing is waited for any more
+	look func() (idle bool) // finds out what nobody says by itself
 
-	mu    sync.Mutex
-	now   [waitKinds]reason
-	shown string
-	next  time.Time // when something else may be shown
-	gap   time.Duration
-	timer *time.Timer
-	ended bool
-	looks sync.WaitGroup
+	mu      sync.Mutex
+	now     [waitKinds]reason
+	shown   string
+	next    time.Time // when something else may be shown
+	gap     time.Duration
+	ticks   beat
+	looking bool
+	ended   bool
+	looks   sync.WaitGroup
 }
 
 // reason is what one of them waits for.
@@ -57,6 +58,8 @@ const (
 
 const (
 	waitBeat = time.Second
+	// restingLooks is the beat of a task that has nothing in flight and waits for nothing.
+	restingLooks = 5 * time.Second
 	// A reason that is shown stays for a while, longer after each change; only its end is
 	// shown at once.
 	leastShown = 2 * time.Second
@@ -93,6 +96,7 @@ func (w *waits) since(kind waitKind, text string, begun time.Time) {
 	if begun.IsZero() {
 		at.since = time.Now()
 	}
+	w.ticks.wake()
 	w.say(kind)
 }
 
@@ -108,12 +112,12 @@ func (w *waits) say(kind waitKind) {
 }
 
 // begin looks at each beat until end is called.
-func (w *waits) begin(look func()) {
+func (w *waits) begin(look func() (idle bool)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.look = look
 	if !w.ended {
-		w.timer = time.AfterFunc(untilBeat(time.Now(), waitBeat), w.beat)
+		w.ticks.startFunc(waitBeat, restingLooks, w.beat)
 	}
 }
 
@@ -121,23 +125,23 @@ func (w *waits) begin(look func()) {
 func (w *waits) end() {
 	w.mu.Lock()
 	w.ended = true
-	if w.timer != nil {
-		w.timer.Stop()
-	}
+	w.ticks.stop()
 	w.mu.Unlock()
 	w.looks.Wait()
 }
 
 func (w *waits) beat() {
 	w.mu.Lock()
-	if w.ended {
+	if w.ended || w.looking { // woken during a look, which sets the next tick
 		w.mu.Unlock()
 		return
 	}
+	w.looking = true
 	w.looks.Add(1)
 	defer w.looks.Done()
 	w.mu.Unlock()
-	if err := guard(func() error { w.look(); return nil }); err != nil {
+	var idle bool
+	if err := guard(func() error { idle = w.look(); return nil }); err != nil {
 		w.log.Error("finding out what the task waits for failed", "err", err)
 	}
 	w.mu.Lock()
@@ -145,8 +149,9 @@ func (w *waits) beat() {
 	if w.ended {
 		return
 	}
+	w.looking = false
 	w.show(time.Now())
-	w.timer.Reset(untilBeat(time.Now(), waitBeat))
+	w.ticks.again(idle && w.now == [waitKinds]reason{})
 }
 
 // show has the status show what has changed, and logs what is due. The lock is held.

@@ -12,7 +12,7 @@ import (
 // beginWaits returns waits whose log and status are kept.
 func beginWaits(log *strings.Builder, shown *[]string) *waits {
 	w := newWaits(slog.New(slog.NewTextHandler(log, nil)), "c", func(text string) { *shown = append(*shown, text) })
-	w.begin(func() {})
+	w.begin(func() bool { return true })
 	return w
 }
 

@@ -21,6 +21,9 @@ const (
 
 const pollWait = time.Second // how long a poll waits for a line; Kafka's
 
+// justNow is how long a look that found nothing spares the next poll its first read.
+const justNow = time.Millisecond
+
 // batchBytes is how much of the file a poll takes at most, whatever the number of lines: a
 // batch of long ones would hold a whole file in memory.
 const batchBytes = 1 << 20
@@ -54,6 +57,7 @@ type SourceTask struct {
 	missing  time.Time // when the file was first looked for and not there
 	said     string    // what the task waits for
 	fed      time.Time // when there were lines last, or the task began
+	empty    time.Time // when the last poll ended, if it found nothing
 
 	// Of tail.Bytes(): whole lines end at end; up to scanned it has been searched
 	// for line ends; cr is the first '\r' of the whole lines, or end.
@@ -115,12 +119,17 @@ func (t *SourceTask) Poll(ctx context.Context) ([]data.Record, error) {
 			return nil, err
 		}
 	}
-	out, err := t.collect(ctx, nil)
-	if len(out) > 0 || err != nil {
-		t.fed = time.Now()
-		return out, err
+	if t.last != nil || time.Since(t.empty) > justNow {
+		if out, err := t.collect(ctx, nil); len(out) > 0 || err != nil {
+			t.fed = time.Now()
+			return out, err
+		}
 	}
+	t.empty = time.Time{}
 	if ok, err := textfile.AwaitSince(ctx, pollWait, t.fed, func() (bool, error) { return t.look(ctx) }); !ok {
+		if err == nil && ctx.Err() == nil {
+			t.empty = time.Now()
+		}
 		t.sayWait()
 		return nil, err
 	}

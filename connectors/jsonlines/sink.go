@@ -45,6 +45,9 @@ func (t *SinkTask) Flush(context.Context, map[connectors.TopicPartition]int64) e
 // Divisible implements [connectors.Divisible]: nothing of a Put that fails stays in the file.
 func (t *SinkTask) Divisible() bool { return true }
 
+// Passive implements [connectors.Passive].
+func (t *SinkTask) Passive() bool { return true }
+
 // Stop closes the file.
 func (t *SinkTask) Stop(context.Context) error { return t.file.Close() }
 

@@ -266,6 +266,9 @@ func (t *Task) counts() bool { return !t.c.Confluent && (t.c.Mode == "insert" ||
 // Divisible implements [connectors.Divisible]: a Put that fails is a transaction that is undone.
 func (t *Task) Divisible() bool { return true }
 
+// Passive implements [connectors.Passive].
+func (t *Task) Passive() bool { return true }
+
 // Stop closes the connection.
 func (t *Task) Stop(context.Context) error {
 	t.session.close()
