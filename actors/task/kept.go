@@ -143,7 +143,7 @@ func (r *sinkRun) leaveOut(fs kgo.Fetches) {
 // first record that was left out.
 func (r *sinkRun) goOn(parts []connectors.TopicPartition, kept map[connectors.TopicPartition]int64) {
 	s := &r.put
-	to := maps.Clone(kept)
+	to := maps.Collect(maps.All(kept)) // kept may be nil
 	s.mu.Lock()
 	for _, tp := range parts {
 		if _, ok := kept[tp]; ok {
@@ -200,6 +200,7 @@ func (r *sinkRun) preCommit(want map[connectors.TopicPartition]int64) (map[conne
 		return safe, err
 	}
 	seldom.Log(r.Log, slog.LevelWarn, "offsets are not committed, because the sink could not keep them", "err", err)
+	r.rewind() // it may have found that its target has lost records
 	return nil, nil
 }
 

@@ -257,3 +257,67 @@ func TestSinkKeepsLettersFirst(t *testing.T) {
 	sys.Root.Send(pid, task.Stop{})
 	eventually(t, "UNASSIGNED", func() bool { return st.last() == "UNASSIGNED" })
 }
+
+// lagging is a task whose target loses the records from 900 on before it gets record 1000.
+type lagging struct {
+	keeping
+	tc connectors.SinkTaskContext
+}
+
+func (l *lagging) Start(_ context.Context, tc connectors.SinkTaskContext, _ map[string]string) error {
+	l.tc = tc
+	return nil
+}
+
+func (l *lagging) Put(ctx context.Context, recs []data.Record) error {
+	if len(recs) == 0 || recs[0].OriginalOffset < 1000 {
+		return l.keeping.Put(ctx, recs)
+	}
+	l.to.mu.Lock()
+	defer l.to.mu.Unlock()
+	l.to.recs, l.to.next[numbers0] = l.to.recs[:900], 900
+	l.tc.Offset(l.to.next)
+	l.tc.Timeout(time.Hour)
+	return connectors.Retriable(errors.New("the target has lost records"))
+}
+
+// TestSinkStopsBeforeItsRewind: a task that ends before it has read lost records again keeps no
+// offset behind them, and its successor writes them.
+func TestSinkStopsBeforeItsRewind(t *testing.T) {
+	addrs, st, sys := broker(t), &states{}, system(t)
+	produce(t, addrs, 0, 1000)
+	var lagged atomic.Bool
+	g, spec := keeperAt(t, addrs, st, 0, -1, func(p *task.SinkParts) {
+		if !lagged.Swap(true) {
+			p.Task = &lagging{keeping: *p.Task.(*keeping)}
+		}
+	})
+	pid := sys.Root.Spawn(task.SinkProps(spec, false))
+	eventually(t, "all committed", func() bool { return committed(t, addrs) == 1000 })
+	produce(t, addrs, 1000, 1001)
+	eventually(t, "the loss", func() bool { return g.at() == 900 })
+	sys.Root.Send(pid, task.Stop{})
+	eventually(t, "UNASSIGNED", func() bool { return st.last() == "UNASSIGNED" })
+	sys.Root.Spawn(task.SinkProps(spec, false))
+	eventually(t, "all committed again", func() bool { return committed(t, addrs) == 1001 })
+	if got := g.all(); !slices.Equal(got, numbersFrom(0, 1001)) {
+		t.Errorf("the target has %d records, want 1001", len(got))
+	}
+}
+
+// blank is a task that answers nil for a target without offsets, and takes its time.
+type blank struct{ keeping }
+
+func (b *blank) TakeOffsets(ctx context.Context, parts []connectors.OpenPartition) (map[connectors.TopicPartition]int64, error) {
+	time.Sleep(300 * time.Millisecond) // records come meanwhile
+	_, err := b.keeping.TakeOffsets(ctx, parts)
+	return nil, err
+}
+
+func TestSinkKeepsNoOffsetsYet(t *testing.T) {
+	addrs, st, sys := broker(t), &states{}, system(t)
+	produce(t, addrs, 0, 10)
+	g, spec := keeperAt(t, addrs, st, 0, -1, func(p *task.SinkParts) { p.Task = &blank{*p.Task.(*keeping)} })
+	sys.Root.Spawn(task.SinkProps(spec, false))
+	eventually(t, "all written", func() bool { return slices.Equal(g.all(), numbersFrom(0, 10)) })
+}

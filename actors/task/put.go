@@ -336,6 +336,7 @@ func (r *sinkRun) putBatch(b *pipeline.Batch) error {
 			d = min(500*time.Millisecond<<min(k, 10), 30*time.Second)
 		}
 		s.timeout = 0
+		r.rewind() // a commit during the wait must not pass what the plugin wants again
 		r.waits.set(waitAgain, again("put", "with the same records", err))
 		if err := r.waitToPut(d); err != nil {
 			return err

@@ -15,6 +15,17 @@ func (r *sinkRun) rewind() {
 	to := s.rewinds
 	s.rewinds = nil
 	r.seek(to)
+	if r.keeper() == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for tp, off := range to {
+		if cur, ok := s.current[tp]; ok && off < cur.Offset { // it was taken away, and is still to be closed
+			s.current[tp] = kgo.EpochOffset{Epoch: -1, Offset: off}
+		}
+		delete(s.committed, tp) // so that the next commit has the group follow
+	}
 }
 
 // seek has partitions read on from other offsets. The consume loop moves the

@@ -71,6 +71,7 @@ type Log struct {
 	side    *os.File
 	size    int64 // of side
 	changed bool  // since the state was written
+	unsaved bool  // the last save failed: side may no longer be the log
 }
 
 // Open brings a file to where its log says that it is, and begins a new log. The caller has
@@ -102,6 +103,11 @@ func (l *Log) Follow(data *os.File) error {
 // Append appends rows to the file by the given function, once the log has them with the
 // offsets behind their records.
 func (l *Log) Append(rows []byte, next map[connectors.TopicPartition]int64, add func([]byte) error) error {
+	if l.unsaved {
+		if err := l.save(); err != nil {
+			return err
+		}
+	}
 	end, err := l.data.Seek(0, io.SeekEnd)
 	if err != nil {
 		return fmt.Errorf("looking for the end of %s: %w", l.path, err)
@@ -193,7 +199,8 @@ func (l *Log) Keep(next map[connectors.TopicPartition]int64) error {
 
 // save puts a log with the present state in the place of the old one.
 func (l *Log) save() error {
-	if err := l.write(); err != nil {
+	err := l.write()
+	if l.unsaved = err != nil; l.unsaved {
 		return fmt.Errorf("keeping the offsets of %s: %w", l.path, err)
 	}
 	return nil

@@ -128,6 +128,24 @@ func TestFailedAppend(t *testing.T) {
 	opened(t, path, 1).holds("one\n")
 }
 
+// TestFailedSave holds that no rows go into a log which a failed save has left without its name.
+func TestFailedSave(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "out")
+	o := opened(t, path, -1)
+	o.put("one\n", 1, 4)
+	if err := errors.Join(os.Remove(path+suffix), os.Mkdir(path+suffix, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	if o.log.Keep(nil) == nil {
+		t.Fatal("the log was saved over a directory")
+	}
+	if err := os.Remove(path + suffix); err != nil {
+		t.Fatal(err)
+	}
+	o.put("two\n", 2, 4)
+	opened(t, path, 2).holds("one\ntwo\n")
+}
+
 // TestOthersRows holds that what somebody else appends stays.
 func TestOthersRows(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "out")

@@ -1,10 +1,12 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"strconv"
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
@@ -30,6 +32,15 @@ type keptPartition struct {
 }
 
 const none = -1
+
+// intact is the condition that finds the row unless the database has lost what it had committed.
+// Behind a connection pooler another database can take over without any error.
+func (p *keptPartition) intact() string {
+	if p.next <= p.first {
+		return p.row
+	}
+	return p.row + " AND next_offset >= " + strconv.FormatInt(p.next, 10)
+}
 
 func newKept(c *Config, s session) (*kept, error) {
 	table, err := newOffsetTable(c, s)
@@ -103,7 +114,7 @@ func (t *Task) settle(ctx context.Context, of map[connectors.TopicPartition]int6
 	if err := t.session.connect(ctx); err != nil {
 		return err
 	}
-	lost := make(map[connectors.TopicPartition]int64)
+	found := make(map[connectors.TopicPartition]int64)
 	for tp := range of {
 		p := k.parts[tp]
 		switch {
@@ -119,6 +130,12 @@ func (t *Task) settle(ctx context.Context, of map[connectors.TopicPartition]int6
 		if next == none {
 			next = p.first
 		}
+		found[tp] = next
+	}
+	// Only now: an error above must not have a loss forgotten.
+	lost := make(map[connectors.TopicPartition]int64)
+	for tp, next := range found {
+		p := k.parts[tp]
 		if next < p.next {
 			lost[tp] = next
 		}
@@ -157,14 +174,16 @@ func (t *Task) advance(ctx context.Context, to map[connectors.TopicPartition]int
 	k := t.kept
 	var updates []string
 	for _, tp := range inOrder(to) {
-		updates = append(updates, k.table.advance(k.parts[tp].row, k.owner, to[tp]))
+		updates = append(updates, k.table.advance(k.parts[tp].intact(), k.owner, to[tp]))
 	}
 	found, err := t.beginWith(ctx, updates)
 	switch {
 	case err != nil:
 		return k.table.failed(err)
 	case found != int64(len(updates)):
-		return k.table.takenOver()
+		err = k.table.takenOver()
+		t.undo(ctx, err)
+		return cmp.Or(t.settle(ctx, to), err)
 	}
 	return nil
 }

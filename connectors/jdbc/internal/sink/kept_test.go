@@ -309,3 +309,40 @@ func TestKeptOffsetsOfALaggingDatabase(t *testing.T) {
 		same(t, "rows", rowsOf(t, d, "t"), []string{"1 a", "2 b", "3 c", "4 d"})
 	})
 }
+
+// TestKeptOffsetsRememberALoss: the loss in one partition is not forgotten when the look at another fails.
+func TestKeptOffsetsRememberALoss(t *testing.T) {
+	eachKept(t, func(t *testing.T, d *database, _ string, settings map[string]string) {
+		w := &rewinding{worker: newWorker(t)}
+		task := take(t, w, settings, -1)
+		putUntil(t, task, from(4, row(1, "a"), row(2, "b")))
+		d.do(t, "DELETE FROM t WHERE id > 1", "UPDATE kept SET next_offset = 5")
+		kill(t, d)
+		if err := task.KeepOffsets(t.Context(), map[connectors.TopicPartition]int64{t0: 7}); err == nil {
+			t.Fatal("no error without a connection")
+		}
+		for range 20 { // the partitions come in any order
+			if err := task.KeepOffsets(t.Context(), map[connectors.TopicPartition]int64{t0: 7, {Topic: "unopened"}: 1}); err == nil {
+				t.Fatal("no error for a partition that is not open")
+			}
+		}
+		if err := task.Put(t.Context(), from(7, row(4, "d"))); !connectors.IsRetriable(err) || w.to[t0] != 5 {
+			t.Errorf("put: %v; to be read on at %v", err, w.to)
+		}
+	})
+}
+
+// TestKeptOffsetsNoticeASilentLoss: records are read again also when no connection has broken.
+func TestKeptOffsetsNoticeASilentLoss(t *testing.T) {
+	eachKeptDatabase(t, func(t *testing.T, d *database, settings map[string]string) {
+		w := &rewinding{worker: newWorker(t)}
+		task := take(t, w, settings, -1)
+		putUntil(t, task, from(4, row(1, "a"), row(2, "b")))
+		d.do(t, "DELETE FROM t WHERE id > 1", "UPDATE kept SET next_offset = 5")
+		if err := task.Put(t.Context(), from(6, row(3, "c"))); !connectors.IsRetriable(err) || w.to[t0] != 5 {
+			t.Errorf("put: %v; to be read on at %v", err, w.to)
+		}
+		putUntil(t, task, from(5, row(2, "b"), row(3, "c")))
+		same(t, "rows", rowsOf(t, d, "t"), []string{"1 a", "2 b", "3 c"})
+	})
+}
