@@ -99,13 +99,20 @@ func (p *Replay) write(ctx context.Context, b *pipeline.Batch) error {
 		if p.Allowed != nil && !p.Allowed() {
 			return ErrLease
 		}
+		// A plugin that says by an offset what is safe needs offsets that rise.
+		_, byOffset := p.Parts.Task.(connectors.PreCommitter)
+		if next := &b.Raw[slices.Index(b.States, pipeline.Live)]; byOffset && next.Offset < p.open[connectors.TopicPartition{Topic: next.Topic, Partition: next.Partition}] {
+			if err := p.renew(ctx); err != nil {
+				return err
+			}
+		}
 		if err := p.ready(ctx, b); err != nil {
 			return err
 		}
 		task := p.Parts.Task
 		d, ok := task.(connectors.Divisible)
-		if ok = ok && d.Divisible(); !ok {
-			div.most = 1 // so that it is clear which record a failure is about
+		if ok = ok && d.Divisible(); !ok || byOffset {
+			div.most = 1 // so that it is clear which record a failure is about, and where offsets fall
 		}
 		live := div.part(compact(b))
 		err := guard(func() error { return task.Put(ctx, live) })
@@ -144,15 +151,23 @@ func (p *Replay) write(ctx context.Context, b *pipeline.Batch) error {
 			}
 			b.Drop(i, pipeline.Skipped)
 			if !ok { // as after any failure, such a plugin is done
-				if err := p.confirm(ctx); err != nil {
+				if err := p.renew(ctx); err != nil {
 					return err
 				}
-				p.stop()
-				p.Parts.Task = p.New()
 			}
 		}
 	}
 	return p.confirm(ctx)
+}
+
+// renew replaces the plugin once it has written what it was given.
+func (p *Replay) renew(ctx context.Context) error {
+	if err := p.confirm(ctx); err != nil {
+		return err
+	}
+	p.stop()
+	p.Parts.Task, p.open = p.New(), nil
+	return nil
 }
 
 // awayTime is how long a replay waits for a system that takes no records. Somebody waits for its answer.

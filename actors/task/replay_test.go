@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -187,5 +188,45 @@ func TestInterlude(t *testing.T) {
 	eventually(t, "UNASSIGNED", func() bool { return st.last() == "UNASSIGNED" })
 	if got := g.all(); !slices.Equal(got, numbersFrom(0, 200)) {
 		t.Errorf("%d records", len(got))
+	}
+}
+
+// TestReplayOutOfOrder: a sink that holds records back answers with the last offset that it has
+// written. That must not count for a later letter with a lower offset.
+func TestReplayOutOfOrder(t *testing.T) {
+	addrs, st, g := brokerOf(t, 1), &states{}, &taken{}
+	plug := func() connectors.SinkTask {
+		var held []data.Record
+		var written int64
+		return parted{&sink{calls: &calls{}, put: func(_ context.Context, _ connectors.SinkTaskContext, recs []data.Record) error {
+			held = append(held, recs...)
+			return nil
+		}, safe: func(want map[connectors.TopicPartition]int64) map[connectors.TopicPartition]int64 {
+			if want[numbers0] > written {
+				g.add(held)
+				held, written = nil, want[numbers0]
+			}
+			return map[connectors.TopicPartition]int64{numbers0: written}
+		}}}
+	}
+	spec := sinkOf(addrs, st, "", func() *sink { return nil }, deadLetters(t, addrs, st))
+	parts, err := spec.Build(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	parts.Task = plug()
+	p := &task.Replay{Common: spec.Common, Parts: parts, New: plug}
+	defer p.Close()
+	for _, offsets := range [][]int64{{900}, {30, 31, 5}} {
+		var letters []*task.Letter
+		for _, at := range offsets {
+			letters = append(letters, &task.Letter{Raw: pipeline.Raw{Topic: "numbers", Offset: at, Value: strconv.AppendInt(nil, at, 10)}})
+		}
+		if _, err := p.Do(t.Context(), letters); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, want := g.all(), []string{"900", "30", "31", "5"}; !slices.Equal(got, want) {
+		t.Errorf("written: %v, want %v", got, want)
 	}
 }
