@@ -48,7 +48,7 @@ func (g *latecomers) observe(connector string, _ *data.MapValue, r *kgo.Record) 
 	key := string(r.Key)
 	g.mu.Lock()
 	last, known := g.seen[key]
-	late := known && epoch < last.epoch
+	late := known && epoch < last.epoch && !r.Attrs.IsTransactional() && !g.c.isOfNewLog(connector, epoch, last.epoch) // Kafka fences transactions
 	if !late {
 		g.seen[key] = seenOffset{epoch, bytes.Clone(r.Value), store.AccountOf(r)}
 	}
@@ -64,6 +64,22 @@ func (g *latecomers) observe(connector string, _ *data.MapValue, r *kgo.Record) 
 			g.c.Logger.Error("writing a source offset again", "connector", connector, "partition", key, "err", err)
 		}
 	})
+}
+
+// isOfNewLog reports whether a lower epoch follows a higher one because the assignment log is
+// new, as with another group.id: the log has not reached the higher, or a task runs in the lower.
+func (c *Coordinator) isOfNewLog(connector string, lower, higher int64) bool {
+	select {
+	case <-c.began:
+	default:
+		return false // the log may not be read yet
+	}
+	for _, id := range c.Configs.Snapshot().Tasks(connector) {
+		if e, ok := c.Log.Unit(Unit(id)); ok && e.Member != "" && e.Stay() == lower {
+			return true
+		}
+	}
+	return higher > c.Log.Last()
 }
 
 // keeps reports whether this node answers for a connector's source offsets: it runs
