@@ -61,7 +61,10 @@ func (c *Coordinator) fenceTasks(name string, f *fence) {
 			return
 		}
 		ctx, cancel := context.WithTimeout(c.ctx, decideTimeout)
-		err := c.fence(ctx, snap, name)
+		err := c.takeIDs(ctx, snap, name)
+		if err == nil {
+			err = c.herder.writeHere(ctx, name, func(ctx context.Context) error { return approveTasks(ctx, c.Configs, snap, name) })
+		}
 		cancel()
 		if err == nil || c.ctx.Err() != nil {
 			return // the record has the loop look again
@@ -78,24 +81,30 @@ func (c *Coordinator) fenceTasks(name string, f *fence) {
 
 const fencePause = time.Second
 
-// fence takes the ids of the tasks that the last record tells of, and writes the next one.
-func (c *Coordinator) fence(ctx context.Context, snap *store.Snapshot, name string) error {
+// takeIDs takes the ids of the tasks that the last count tells of.
+func (c *Coordinator) takeIDs(ctx context.Context, snap *store.Snapshot, name string) error {
 	before, known := snap.TaskCountRecord(name)
-	now := snap.TaskCount(name)
-	if known && (before != 1 || now != 1) { // a single task takes its own
-		config, _, err := c.herder.Resolver.Resolve(ctx, snap.Config(name))
-		if err != nil {
-			return err
-		}
-		ids := make([]string, before)
-		for i := range ids {
-			ids[i] = worker.TransactionalID(c.Group, connectors.TaskID{Connector: name, Task: i})
-		}
-		if err := c.Fence(ctx, name, config, ids); err != nil {
-			return err
-		}
+	if !known || before == 1 && snap.TaskCount(name) == 1 { // a single task takes its own
+		return nil
 	}
-	return c.Configs.PutTaskCount(ctx, name, now)
+	config, _, err := c.herder.Resolver.Resolve(ctx, snap.Config(name))
+	if err != nil {
+		return err
+	}
+	ids := make([]string, before)
+	for i := range ids {
+		ids[i] = worker.TransactionalID(c.Group, connectors.TaskID{Connector: name, Task: i})
+	}
+	return c.Fence(ctx, name, config, ids)
+}
+
+// approveTasks writes the count that lets the tasks of a snapshot start, unless there are newer
+// ones: it would count for those. Call it within a write of the connector.
+func approveTasks(ctx context.Context, configs store.Configs, snap *store.Snapshot, name string) error {
+	if configs.Snapshot().TasksOffset(name) != snap.TasksOffset(name) {
+		return nil
+	}
+	return configs.PutTaskCount(ctx, name, snap.TaskCount(name))
 }
 
 // alterFenced changes the offsets of a stopped source connector in a transaction of the leader:
@@ -103,7 +112,10 @@ func (c *Coordinator) fence(ctx context.Context, snap *store.Snapshot, name stri
 func (c *Coordinator) alterFenced(ctx context.Context, name string, in store.Offsets, offsets []connectors.PartitionOffset) error {
 	if snap := c.Configs.Snapshot(); snap.PendingFencing(name) {
 		// A task that hangs could still commit a transaction with its own offsets.
-		if err := c.fence(ctx, snap, name); err != nil {
+		if err := c.takeIDs(ctx, snap, name); err != nil {
+			return err
+		}
+		if err := approveTasks(ctx, c.Configs, snap, name); err != nil {
 			return err
 		}
 	}

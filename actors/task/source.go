@@ -234,14 +234,15 @@ func (r *sourceRun) runPlugin() error {
 	if err := r.canFinish(parts); err != nil {
 		return err
 	}
-	if !r.passGate(false) {
-		return nil
-	}
+	// Also when paused: a transaction that is left open keeps all sources from reading their offsets.
 	if err := r.delivery.open(r.pollCtx, parts); err != nil {
 		if r.pollCtx.Err() != nil {
 			return nil
 		}
 		return err
+	}
+	if !r.passGate(false) {
+		return nil
 	}
 	r.started = true
 	r.called(callStart)

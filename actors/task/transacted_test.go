@@ -317,3 +317,23 @@ func TestExactlyOncePollBlocks(t *testing.T) {
 	sys.Root.Send(pid, task.Stop{})
 	eventually(t, "UNASSIGNED", func() bool { return st.last() == "UNASSIGNED" })
 }
+
+// TestExactlyOnceStartsPaused: a task that starts paused ends what its predecessor has left open.
+func TestExactlyOnceStartsPaused(t *testing.T) {
+	addrs, once := exactlyOnce(t, nil)
+	killed, err := kgo.NewClient(kgo.SeedBrokers(addrs...), kgo.TransactionalID("g-c-0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer killed.Close()
+	if err := errors.Join(killed.BeginTransaction(), killed.ProduceSync(t.Context(), &kgo.Record{Topic: "offsets", Value: []byte("5")}).FirstErr()); err != nil {
+		t.Fatal(err)
+	}
+	var starts, stops atomic.Int64
+	st := &states{}
+	system(t).Root.Spawn(task.SourceProps(once(sourceSpec(addrs, st, nil, func() *counter { return &counter{starts: &starts, stops: &stops} })), true))
+	eventually(t, "PAUSED", func() bool { return st.last() == "PAUSED" })
+	if got := committedRecords(t, addrs, "offsets"); len(got) > 0 || starts.Load() > 0 {
+		t.Errorf("offsets %v, %d starts of the plugin", got, starts.Load())
+	}
+}

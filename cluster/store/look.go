@@ -19,6 +19,11 @@ type Contents struct {
 // out; one that does not exist is an error. Records that cannot be read go to
 // [Options.Log], as errors and warnings.
 func Look(ctx context.Context, o Options, config, offset string) (*Contents, error) {
+	return look(ctx, o, config, offset, false)
+}
+
+// look is Look. With wait it also reads the offsets behind open transactions, once these have ended.
+func look(ctx context.Context, o Options, config, offset string, wait bool) (*Contents, error) {
 	s := NewLogs(o)
 	defer s.Stop()
 	out := &Contents{Configs: newConfigState(s.log).snapshot(nil), Offsets: make(map[string][]connectors.PartitionOffset)}
@@ -53,6 +58,11 @@ func Look(ctx context.Context, o Options, config, offset string) (*Contents, err
 	}
 	if err := s.follow(ctx, ctx, found); err != nil {
 		return nil, err
+	}
+	if wait {
+		if err := offsets.Refresh(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if configs != nil {
 		out.Configs = configs.Snapshot()

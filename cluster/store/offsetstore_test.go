@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -298,6 +299,29 @@ func TestOwnOffsets(t *testing.T) {
 				t.Errorf("there are %v, want %d", all, want)
 			}
 		}
+	}
+}
+
+// TestOwnOffsetsBehindATransaction: an offset that is committed behind another task's open
+// transaction is waited for.
+func TestOwnOffsetsBehindATransaction(t *testing.T) {
+	addr := broker(t)
+	workers, ctx, a := startStores(t, addr).offsets, deadline(t), m("f", data.OfString("a"))
+	own := workers.Own("x", "own")
+	must(t, own.Put(ctx, "x", po(a, m("position", data.OfInt64(100)))))
+	other, err := workers.log.logs.o.Client(kgo.TransactionalID("other"))
+	must(t, err)
+	defer other.Close()
+	must(t, other.BeginTransaction())
+	must(t, other.ProduceSync(ctx, &kgo.Record{Topic: "own", Key: []byte(offsetKey("x", a))}).FirstErr())
+	must(t, own.Put(ctx, "x", po(a, m("position", data.OfInt64(200)))))
+	aborted := make(chan error, 1)
+	time.AfterFunc(time.Second, func() { aborted <- other.EndTransaction(ctx, kgo.TryAbort) })
+	got, err := workers.Own("x", "own").Get(ctx, "x", []*data.MapValue{a})
+	must(t, err)
+	must(t, <-aborted)
+	if text(got[0]) != `{"position":200}` {
+		t.Errorf("got %s", text(got[0]))
 	}
 }
 

@@ -52,7 +52,7 @@ func (o *OwnOffsets) read(ctx context.Context) error {
 	if err := Create(ctx, opts, []Topic{o.topic}, func(string, bool) {}); err != nil {
 		return fmt.Errorf("creating the topic of connector %s's offsets: %w", o.connector, err)
 	}
-	have, err := Look(ctx, opts, "", o.topic.Name)
+	have, err := look(ctx, opts, "", o.topic.Name, true)
 	if err != nil {
 		return fmt.Errorf("reading the topic of connector %s's offsets: %w", o.connector, err)
 	}
