@@ -43,7 +43,7 @@ const leavePause = time.Second
 func (r *sinkRun) overdue(returned <-chan struct{}) {
 	ctx, cancel := context.WithCancel(r.pollCtx)
 	defer cancel()
-	go endWith(ctx, cancel, returned)
+	go endWith(ctx, cancel, returned, nil)
 	if err := r.commitBegin(ctx); err != nil && ctx.Err() == nil {
 		r.Log.Warn("the offsets at which the task began could not be committed; the records that it is busy with may come again", "err", err)
 	}

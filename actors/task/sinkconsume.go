@@ -20,16 +20,16 @@ func (r *sinkRun) consumeLoop(parts *SinkParts) error {
 		if !r.passGate(true) || r.credit.wait(r.pollCtx) != nil {
 			return nil
 		}
-		// A poll of a topic in which nothing happens would not see a pause.
+		// A poll of a topic in which nothing happens would not see a pause, or another limit.
 		closed, change := r.gate.state()
 		if closed || !r.hasPace() {
 			continue
 		}
-		if change != pause {
+		if change != pause || ctx.Err() != nil {
 			cancel()
 			ctx, cancel = context.WithCancel(r.pollCtx)
 			pause = change
-			go endWith(ctx, cancel, change)
+			go endWith(ctx, cancel, change, r.Throttle.change())
 		}
 		// A seek that was asked for before the gate was looked at has woken nobody.
 		pctx, done := ctx, context.CancelFunc(func() {})
@@ -61,13 +61,14 @@ func (r *sinkRun) consumeLoop(parts *SinkParts) error {
 // seekPoll is how long a poll waits for records while a partition is to be moved.
 const seekPoll = 100 * time.Millisecond
 
-// endWith cancels a context when something is closed; it ends with the context.
-func endWith(ctx context.Context, cancel context.CancelFunc, closed <-chan struct{}) {
+// endWith cancels a context when one of two channels is closed; it ends with the context.
+func endWith(ctx context.Context, cancel context.CancelFunc, a, b <-chan struct{}) {
 	select {
 	case <-ctx.Done():
-	case <-closed:
-		cancel()
+	case <-a:
+	case <-b:
 	}
+	cancel()
 }
 
 // dispatch makes a batch of what was polled.

@@ -134,41 +134,28 @@ func (r *sourceRun) dispatch(recs []data.Record, polled time.Time) {
 }
 
 // size estimates what a record holds in memory, bytes.
-func size(rec *data.Record) int64 {
-	n := int64(256)
-	for _, v := range [...]data.Value{rec.Key, rec.Value} {
-		n += valueSize(v, 3)
-	}
-	return n
-}
+func size(rec *data.Record) int64 { return 256 + valueSize(rec.Key) + valueSize(rec.Value) }
 
-func valueSize(v data.Value, depth int) int64 {
+func valueSize(v data.Value) (n int64) {
 	switch v.Kind() {
 	case data.KindString, data.KindBytes:
 		return int64(len(v.Bytes()))
 	case data.KindStruct:
-		if depth == 0 {
-			return 64
-		}
-		n := int64(48)
+		n = 48
 		for _, f := range v.Struct().Values() {
-			n += 16 + valueSize(f, depth-1)
+			n += 16 + valueSize(f)
 		}
-		return n
 	case data.KindArray:
-		e := v.Elems()
-		if len(e) == 0 || depth == 0 {
-			return 16
+		for _, e := range v.Elems() {
+			n += 16 + valueSize(e)
 		}
-		return int64(len(e)) * (16 + valueSize(e[0], depth-1))
 	case data.KindMap:
 		m := v.Map()
-		if m.Len() == 0 || depth == 0 {
-			return 32
+		for i := range m.Len() {
+			n += 32 + valueSize(m.KeyAt(i)) + valueSize(m.At(i))
 		}
-		return int64(m.Len()) * (32 + valueSize(m.KeyAt(0), depth-1) + valueSize(m.At(0), depth-1))
 	}
-	return 0
+	return n
 }
 
 // sourceContext is what the plugin is given.

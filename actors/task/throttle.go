@@ -59,7 +59,10 @@ func (t *Throttle) portion(most int) int {
 	if t.part.Records > 0 {
 		n = min(n, t.part.Records*throttleStep.Seconds())
 	}
-	if t.part.Bytes > 0 && t.size > 0 {
+	if t.part.Bytes > 0 {
+		if t.size == 0 {
+			return 1 // which tells their size
+		}
 		n = min(n, t.part.Bytes*throttleStep.Seconds()/t.size)
 	}
 	return max(1, int(n))
@@ -79,11 +82,21 @@ func (t *Throttle) took(records int, bytes int64) {
 	if t.part.Bytes > 0 {
 		seconds = max(seconds, float64(bytes)/t.part.Bytes)
 	}
-	t.size = float64(bytes) / float64(records)
+	t.size = max(1, float64(bytes)/float64(records))
 	if now := time.Now(); t.free.Before(now) {
 		t.free = now
 	}
 	t.free = t.free.Add(time.Duration(seconds * float64(time.Second)))
+}
+
+// change returns what is closed when the limits change.
+func (t *Throttle) change() <-chan struct{} {
+	if t == nil {
+		return nil
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.changed
 }
 
 // isOn reports whether there is a limit.
@@ -186,7 +199,7 @@ func (r *sourceRun) paced(recs []data.Record, polled time.Time) {
 	if r.Throttle.isOn() {
 		var bytes int64
 		for i := range recs {
-			bytes += valueSize(recs[i].Key, 3) + valueSize(recs[i].Value, 3)
+			bytes += valueSize(recs[i].Key) + valueSize(recs[i].Value)
 		}
 		r.Throttle.took(len(recs), bytes)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors/connectconfig"
 )
 
@@ -47,7 +48,7 @@ func TestThrottle(t *testing.T) {
 				if got < tt.want*9/10 || got > tt.want*11/10+1 {
 					t.Errorf("%d records in 10 s, want %d", got, tt.want)
 				}
-				if atOnce := max(1, tt.want/10/4); most > atOnce && name != "bytes" { // whose first records are the measure
+				if atOnce := max(1, tt.want/10/4); most > atOnce {
 					t.Errorf("%d records at once at %d in a second", most, tt.want/10)
 				}
 			})
@@ -84,4 +85,15 @@ func TestThrottleChanges(t *testing.T) {
 			t.Error("a paused task reads on")
 		}
 	})
+}
+
+// TestValueSize: the throttle and the budget see a large member wherever it stands.
+func TestValueSize(t *testing.T) {
+	v := data.OfString(strings.Repeat("x", 100_000))
+	for depth := range 6 {
+		v = data.OfMap(data.NewStringMap("id", data.OfInt64(1), "body", data.OfArray([]data.Value{data.Null, v})))
+		if n := valueSize(v); n < 100_000 || n > 101_000 {
+			t.Errorf("at depth %d: %d bytes", depth, n)
+		}
+	}
 }
