@@ -67,7 +67,8 @@ func (c *Coordinator) fenceTasks(name string, f *fence) {
 		}
 		cancel()
 		if err == nil || c.ctx.Err() != nil {
-			return // the record has the loop look again
+			c.Poke() // nobody is told of the count
+			return
 		}
 		why := fmt.Sprintf("Failed to perform zombie fencing: %v", err)
 		seldom.Log(c.Logger, slog.LevelWarn, "the tasks of a source connector wait, because its former tasks can't be kept from writing; it is tried again", "connector", name, "err", err)

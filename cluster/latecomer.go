@@ -69,11 +69,6 @@ func (g *latecomers) observe(connector string, _ *data.MapValue, r *kgo.Record) 
 // isOfNewLog reports whether a lower epoch follows a higher one because the assignment log is
 // new, as with another group.id: the log has not reached the higher, or a task runs in the lower.
 func (c *Coordinator) isOfNewLog(connector string, lower, higher int64) bool {
-	select {
-	case <-c.began:
-	default:
-		return false // the log may not be read yet
-	}
 	for _, id := range c.Configs.Snapshot().Tasks(connector) {
 		if e, ok := c.Log.Unit(Unit(id)); ok && e.Member != "" && e.Stay() == lower {
 			return true

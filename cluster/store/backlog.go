@@ -19,16 +19,10 @@ type backlog struct {
 	readable func(value []byte) bool
 
 	mu   sync.Mutex
-	keys map[string]*keyed // nil once it was released
+	keys map[string]*written // nil once it was released
 }
 
-// keyed is what is known of one key.
-type keyed struct {
-	last written // record
-	top  written // the last of the highest epoch, where late says that it is not the last
-	late bool
-}
-
+// written is the last record of a key.
 type written struct {
 	value     []byte
 	tombstone bool
@@ -39,7 +33,7 @@ type written struct {
 }
 
 func newBacklog(readable func(value []byte) bool) *backlog {
-	return &backlog{readable: readable, keys: make(map[string]*keyed)}
+	return &backlog{readable: readable, keys: make(map[string]*written)}
 }
 
 // take keeps records; it is false once the backlog was released, and they are to be
@@ -54,9 +48,9 @@ func (b *backlog) take(recs []*kgo.Record) bool {
 		k := b.keys[string(r.Key)]
 		known := k != nil
 		if !known {
-			k = new(keyed)
+			k = new(written)
 		}
-		if r.Value != nil && !(known && !k.last.tombstone && alike(k.last.value, r.Value)) && !b.readable(r.Value) {
+		if r.Value != nil && !(known && !k.tombstone && alike(k.value, r.Value)) && !b.readable(r.Value) {
 			continue
 		}
 		if !known {
@@ -65,19 +59,6 @@ func (b *backlog) take(recs []*kgo.Record) bool {
 		k.set(r, headerOf(r.Headers, epochHeader))
 	}
 	return true
-}
-
-func (k *keyed) set(r *kgo.Record, epoch []byte) {
-	top := k.last.epoch
-	if k.late {
-		top = k.top.epoch
-	}
-	if top == nil || epoch != nil && !earlier(epoch, top) {
-		k.late = false
-	} else if !k.late {
-		k.top, k.last, k.late = k.last, written{}, true
-	}
-	k.last.set(r, epoch)
 }
 
 func (w *written) set(r *kgo.Record, epoch []byte) {
@@ -94,17 +75,13 @@ func (w *written) set(r *kgo.Record, epoch []byte) {
 }
 
 // release hands over what was kept, in the order in which it was written, and ends the
-// backlog. For a key with a record of an earlier epoch at its end the last one of the
-// highest epoch comes first.
+// backlog.
 func (b *backlog) release(handle func(*kgo.Record)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var recs []*kgo.Record
 	for key, k := range b.keys {
-		if k.late {
-			recs = append(recs, k.top.record(key))
-		}
-		recs = append(recs, k.last.record(key))
+		recs = append(recs, k.record(key))
 	}
 	slices.SortFunc(recs, func(a, b *kgo.Record) int {
 		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"reflect"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -38,22 +37,12 @@ func history(r *rand.Rand, n int) []*kgo.Record {
 	return out
 }
 
-// guard is what the cluster makes of offsets that it observes: by key the last one of
-// the highest epoch.
+// guard is what the cluster needs of offsets that it observes: by key the last one, with its epoch.
 type guard map[string]string
 
 func (g guard) observe(r *kgo.Record) {
 	epoch, ok := EpochOf(r)
-	if !ok {
-		return
-	}
-	var last int64
-	if text, known := g[string(r.Key)]; known {
-		last, _ = strconv.ParseInt(text[:4], 10, 64)
-	}
-	if epoch >= last {
-		g[string(r.Key)] = fmt.Sprintf("%04d %s %t", epoch, r.Value, r.Value == nil)
-	}
+	g[string(r.Key)] = fmt.Sprintf("%d %t %s %t", epoch, ok, r.Value, r.Value == nil)
 }
 
 // TestBacklog: what is read at the start as a backlog gives the same offsets, and the same

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,15 +24,4 @@ func EpochOf(r *kgo.Record) (epoch int64, ok bool) {
 func parseEpoch(text []byte) (epoch int64, ok bool) {
 	n, err := strconv.ParseInt(string(text), 10, 64)
 	return n, err == nil
-}
-
-// earlier reports whether a is an epoch before b. A record without one is taken as it
-// comes: it is never earlier.
-func earlier(a, b []byte) bool {
-	if bytes.Equal(a, b) {
-		return false
-	}
-	m, ok1 := parseEpoch(a)
-	n, ok2 := parseEpoch(b)
-	return ok1 && ok2 && m < n
 }

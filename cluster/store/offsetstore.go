@@ -35,7 +35,7 @@ func NewOffsetStore(logs *Logs, t Topic) *OffsetStore {
 
 // Observe sets a function that sees each readable record of the topic with its epoch,
 // after it has taken effect. Of those that are there at the start it sees the last one
-// of each key, and before it the last one of the highest epoch where that is another.
+// of each key.
 // Call it before the logs start; see the package comment on how f is called.
 func (s *OffsetStore) Observe(f func(connector string, partition *data.MapValue, r *kgo.Record)) {
 	s.observe = f
