@@ -44,7 +44,7 @@ kills:
 # A worker is killed at random steps of its transactions, and meets other faults: is each record there once?
 # SEED=… repeats a sequence.
 once-kills:
-	TROUPE_ONCE_KILLS=$${KILLS:-200} TROUPE_SEED=$${SEED:-$$TROUPE_SEED} $(GO) test -count=1 -timeout 2h -run 'TestExactlyOnce(Kills|Faults)$$' -v ./cmd/e2e
+	TROUPE_ONCE_KILLS=$${KILLS:-270} TROUPE_SEED=$${SEED:-$$TROUPE_SEED} $(GO) test -count=1 -timeout 2h -run 'TestExactlyOnce(Kills|Faults)$$' -v ./cmd/e2e
 
 # Two databases copy a million rows each to the other, while nodes, servers and connections end.
 copies:

@@ -1,7 +1,11 @@
 package e2e
 
 import (
+	"encoding/binary"
+	"errors"
 	"fmt"
+	"math"
+	"net"
 	"os"
 	"strings"
 	"syscall"
@@ -101,6 +105,38 @@ func TestExactlyOnceFaults(t *testing.T) {
 				s.t.Errorf("task 2 has gone on from %d to %d", before, r.next[2])
 			}
 		}, "tasks.max", "3"),
+		row("a commit arrives during a later transaction", func(s *system, r *onceReader, id string) {
+			var late []byte
+			k.as(func() {})
+			awaitPoint(s.t, k.at(killPoint{api: kmsg.EndTxn, holds: id, also: func(b []byte) bool { late = b; return true }}, 1), "a commit")
+			r.goesOn() // the task has sent it again
+			r.goesOn()
+			held := make(chan struct{})
+			defer close(held)
+			holds := make(chan struct{})
+			k.as(func() { close(holds); <-held })
+			k.at(killPoint{api: kmsg.Produce, holds: id, also: func(b []byte) bool { return strings.Contains(string(b), `"price"`) }, sent: true}, 1)
+			awaitPoint(s.t, holds, "records without their offsets")
+			state(s, id, "Ongoing")
+			deliver(s.t, broker.Addr(), late)
+			state(s, id, "Ongoing")
+		}, "producer.override.request.timeout.ms", "3000"),
+		row("the epoch passes 32,766", func(s *system, r *onceReader, id string) {
+			insist(s.any(), at(r.topic)+"/stop", nil)
+			s.everywhere(r.topic, "STOPPED")
+			first := raiseEpoch(s.t, broker.Addr(), id, math.MaxInt16-20)
+			insist(s.any(), at(r.topic)+"/resume", nil)
+			eventually(s.t, func() string {
+				if all, err := adm.ListTransactions(soon(s.t), nil, nil); err != nil || all[id].ProducerID == first {
+					return fmt.Sprintf("the producer id is still %d: %v", first, err)
+				}
+				return ""
+			})
+			r.goesOn()
+			if why := s.any().rest(200, "GET", at(r.topic)+"/explain", nil); strings.Contains(why, "RESTARTING") {
+				s.t.Errorf("the task was interrupted: %s", why)
+			}
+		}),
 		row("the coordinator dies with a commit on its way", func(s *system, _ *onceReader, id string) {
 			k.as(func() { _ = broker.Kill() })
 			awaitPoint(s.t, k.at(killPoint{api: kmsg.EndTxn, holds: id, sent: true}, 1), "a commit")
@@ -108,5 +144,61 @@ func TestExactlyOnceFaults(t *testing.T) {
 				s.t.Fatal(err)
 			}
 		}),
+		// The last row: the nodes that it starts end with it.
+		row("the epoch passes 32,766, with a kill at the edge", func(s *system, r *onceReader, id string) {
+			insist(s.any(), at(r.topic)+"/stop", nil)
+			s.everywhere(r.topic, "STOPPED")
+			first := raiseEpoch(s.t, broker.Addr(), id, math.MaxInt16-20)
+			k.as(func() {
+				for _, n := range s.nodes {
+					n.Signal(syscall.SIGKILL)
+				}
+			})
+			edge := k.at(killPoint{api: kmsg.EndTxn, holds: id, sent: true, also: func(b []byte) bool { return binary.BigEndian.Uint16(b[len(b)-4:]) == math.MaxInt16-1 }}, 1)
+			insist(s.any(), at(r.topic)+"/resume", nil)
+			awaitPoint(s.t, edge, "the commit of the last epoch")
+			for _, n := range s.nodes {
+				n.exit(patience)
+				n.launch()
+			}
+			for _, n := range s.nodes {
+				n.ready()
+			}
+			s.waitTogether()
+			r.goesOn()
+			if all, err := adm.ListTransactions(soon(s.t), nil, nil); err != nil || all[id].ProducerID == first {
+				s.t.Errorf("the producer id is still %d: %v", first, err)
+			}
+		}),
 	})
+}
+
+// deliver sends Kafka a request that was held back, and waits for the answer.
+func deliver(t testing.TB, addr string, request []byte) {
+	t.Helper()
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, werr := conn.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(request))), request...)) //nolint:gosec // some bytes
+	_, rerr := conn.Read(make([]byte, 1))
+	if err := errors.Join(werr, rerr, conn.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// raiseEpoch takes a transactional id again and again until it has an epoch, and returns its producer id.
+func raiseEpoch(t testing.TB, addr, id string, epoch int16) int64 {
+	t.Helper()
+	cl, req := kafkaClient(t, addr), kmsg.NewPtrInitProducerIDRequest()
+	req.TransactionalID, req.TransactionTimeoutMillis = &id, 60000
+	for {
+		resp, err := req.RequestWith(t.Context(), cl)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if resp.ErrorCode == 0 && resp.ProducerEpoch >= epoch {
+			return resp.ProducerID
+		}
+	}
 }

@@ -94,7 +94,7 @@ func aborts(request []byte) bool { return request[len(request)-2] == 0 }
 const onceKillsEnv = "TROUPE_ONCE_KILLS"
 
 // TestExactlyOnceKills kills a worker at the steps of a transaction, of the leader's fencing and of
-// a change of offsets, and starts it again. Readers of committed records see each line of a file
+// a change of offsets. Another node takes over, or every fourth time it starts again. Readers of committed records see each line of a file
 // once, in order, and so the events of a probe that ends and aborts its own transactions.
 // TROUPE_ONCE_KILLS=200 kills it so often: at each step, then at random ones, which TROUPE_SEED
 // repeats.
@@ -102,7 +102,8 @@ func TestExactlyOnceKills(t *testing.T) {
 	k := &killer{}
 	addr, broker := newRequestGate(t, k.look)
 	name, probe, still, in := unique("once"), unique("probe"), unique("still"), filepath.Join(t.TempDir(), "in.txt")
-	props := distributedProps(t, addr, "exactly.once.source.support", "enabled", "failover.quarantine.window.ms", "0", "offset.storage.partitions", "5")
+	props := distributedProps(t, addr, "exactly.once.source.support", "enabled", "failover.quarantine.window.ms", "0", "offset.storage.partitions", "5",
+		"rebalance.settle.ms", "3600000") // a node that joins gets nothing until the kill
 	id, probeID, leaderID := props["group.id"]+"-"+name+"-0", props["group.id"]+"-"+probe+"-", "connect-cluster-"+props["group.id"]
 	var w *workerProc
 	restart := func() (string, string, any) { return "POST", at(name) + "/tasks/0/restart", nil }
@@ -185,6 +186,7 @@ func TestExactlyOnceKills(t *testing.T) {
 	w.waitState(still, "STOPPED")
 	patched()
 	running()
+	moves := 0
 	for i := range kills {
 		p, n := points[i%len(points)], 1
 		if i >= len(points) {
@@ -194,6 +196,18 @@ func TestExactlyOnceKills(t *testing.T) {
 			n += rnd.IntN(3)
 		}
 		t.Logf("kill %d: %s", i+1, p.name)
+		var heir *workerProc
+		if i%4 != 3 {
+			props["listeners"] = fmt.Sprint("http://127.0.0.1:", freePort(t))
+			heir = startWorker(t, props)
+			eventually(t, func() string {
+				if view := heir.rest(200, "GET", "/cluster?units=false", nil); strings.Count(view, `"state":"running"`) != 2 {
+					return "the nodes don't see each other: " + view
+				}
+				return ""
+			})
+			moves++
+		}
 		k.as(func() { w.Signal(syscall.SIGKILL) })
 		reached := k.at(p, n)
 		if p.cause != nil {
@@ -201,7 +215,16 @@ func TestExactlyOnceKills(t *testing.T) {
 		}
 		awaitPoint(t, reached, p.name)
 		w.exit(patience)
-		w = startWorker(t, props)
+		if w = heir; w == nil {
+			w = startWorker(t, props)
+		}
+		eventually(t, func() string {
+			all := w.rest(200, "GET", "/connectors?expand=status", nil)
+			if strings.Count(all, `"worker_id":"`+strings.TrimPrefix(w.url, "http://")) != strings.Count(all, `"worker_id"`) {
+				return "not all is on " + w.url + ": " + all
+			}
+			return ""
+		})
 		running()
 		if p.check != nil {
 			p.check()
@@ -232,7 +255,7 @@ func TestExactlyOnceKills(t *testing.T) {
 			transactions++ // a task has one source partition
 		}
 	}
-	t.Logf("seed %d: %d kills at %d points, %d committed transactions, %d lines and %d events, each once", seed, kills, min(kills, len(points)), transactions, len(lines), len(events.recs))
+	t.Logf("seed %d: %d kills at %d points, %d with a move to another node, %d committed transactions, %d lines and %d events, each once", seed, kills, min(kills, len(points)), moves, transactions, len(lines), len(events.recs))
 	if kills >= 200 && transactions < 1000 {
 		t.Error("that is fewer than 1,000 transactions")
 	}
