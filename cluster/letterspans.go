@@ -52,16 +52,12 @@ func (s spans) has(offset int64) bool {
 	return ok
 }
 
-// add returns the offsets with those from one to another.
+// add returns the offsets with those from one to another. It may change s.
 func (s spans) add(from, to int64) spans {
-	var out spans
-	for _, r := range s {
-		if r.to+1 < from || to+1 < r.from {
-			out = append(out, r)
-			continue
-		}
-		from, to = min(from, r.from), max(to, r.to)
+	i, _ := slices.BinarySearchFunc(s, from-1, func(r span, before int64) int { return cmp.Compare(r.to, before) })
+	j := i
+	for ; j < len(s) && s[j].from <= to+1; j++ {
+		from, to = min(from, s[j].from), max(to, s[j].to)
 	}
-	i, _ := slices.BinarySearchFunc(out, from, func(r span, from int64) int { return cmp.Compare(r.from, from) })
-	return slices.Insert(out, i, span{from, to})
+	return slices.Replace(s, i, j, span{from, to})
 }

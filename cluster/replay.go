@@ -62,6 +62,9 @@ func (h *Herder) Replay(ctx context.Context, name string, req ReplayRequest) (Re
 	defer cancel()
 	want := worker.Replay{ID: tasks[0], Queue: queue, Left: left, Until: time.Now().Add(replayTime),
 		Wanted: func(l *worker.Letter) bool {
+			if p := (queuePart{l.Queue, l.Partition}); !ownLetter(l, name) && req.All {
+				done[p] = done[p].add(l.Offset, l.Offset) // or a shared queue would need a range for each letter
+			}
 			if !ownLetter(l, name) || done.has(l) || !req.All && !slices.Contains(req.Letters, l.Note.ID) {
 				return false
 			}

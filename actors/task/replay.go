@@ -37,6 +37,7 @@ type Replay struct {
 	started bool
 	open    map[connectors.TopicPartition]int64 // the next offset after those that are put
 	timeout time.Duration
+	safe    int // the letters of the batch before this one are confirmed, if they were put
 
 	mu       sync.Mutex // the plugin may report from any goroutine
 	letters  []*Letter
@@ -58,7 +59,7 @@ func (p *Replay) Do(ctx context.Context, letters []*Letter) ([]Outcome, error) {
 	p.mu.Lock()
 	p.letters, p.batch, p.reported = letters, b, make(map[int]bool)
 	p.mu.Unlock()
-	parts.DLQ.Earlier = p.earlier
+	p.safe, parts.DLQ.Earlier = 0, p.earlier
 	parts.Errors.TolerateAll = true // the task is not to fail of them
 	err := guard(func() error {
 		if err := parts.Converters.FromRaw(ctx, b); err != nil {
@@ -84,7 +85,7 @@ func (p *Replay) Do(ctx context.Context, letters []*Letter) ([]Outcome, error) {
 			out[i] = Refused
 		case s == pipeline.Filtered:
 			out[i] = LeftOut
-		case s == pipeline.Written && err == nil:
+		case s == pipeline.Written && (err == nil || i < p.safe):
 			out[i] = Passed
 		}
 	}
@@ -165,6 +166,7 @@ func (p *Replay) renew(ctx context.Context) error {
 	if err := p.confirm(ctx); err != nil {
 		return err
 	}
+	p.safe = slices.Index(p.batch.States, pipeline.Live)
 	p.stop()
 	p.Parts.Task, p.open = p.New(), nil
 	return nil

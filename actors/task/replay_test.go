@@ -48,6 +48,11 @@ func TestReplay(t *testing.T) {
 		"a sink that fails of a record": {[]string{"1", "bad", "2", "poison", "7", "3"}, bad(errors.New("oops")), false, []task.Outcome{passed, refused, passed, refused, left, passed}, 2, false},
 		"one that can be divided":       {[]string{"1", "bad", "2", "poison", "7", "3", "bad"}, bad(data.Errorf("oops")), true, []task.Outcome{passed, refused, passed, refused, left, passed, refused}, 1, false},
 		"a wrong setting":               {[]string{"1", "bad", "2"}, bad(connectors.ConfigError("no table")), false, []task.Outcome{undone, undone, undone}, 1, true},
+		"what is confirmed stays": {[]string{"1", "bad", "2"}, func(g *taken) *sink {
+			return &sink{calls: &calls{}, put: func(_ context.Context, _ connectors.SinkTaskContext, recs []data.Record) error {
+				return map[string]error{"bad": errors.New("oops"), "2": connectors.ConfigError("no table")}[recs[0].Value.Str()]
+			}}
+		}, false, []task.Outcome{passed, refused, undone}, 2, true},
 		"one that reports": {[]string{"1", "bad", "2"}, func(g *taken) *sink {
 			return &sink{calls: &calls{}, put: func(ctx context.Context, tc connectors.SinkTaskContext, recs []data.Record) error {
 				for i := range recs {

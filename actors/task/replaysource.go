@@ -79,29 +79,26 @@ func (p *SourceReplay) produce(ctx context.Context, b *pipeline.Batch) error {
 				return err
 			}
 		}
-		rec := &kgo.Record{Topic: raw.Topic, Key: raw.Key, Value: raw.Value, Partition: kafkaclient.AnyPartition}
-		if raw.Partition != data.NoPartition {
-			rec.Partition = raw.Partition
-		}
-		if raw.Timestamp >= 0 {
-			rec.Timestamp = time.UnixMilli(raw.Timestamp)
-		}
-		for _, h := range raw.Headers {
-			rec.Headers = append(rec.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value})
-		}
-		recs, at = append(recs, rec), append(at, i)
+		recs, at = append(recs, recordOf(raw)), append(at, i)
 	}
 	if p.Allowed != nil && !p.Allowed() {
 		return ErrLease
 	}
 	var failed error
+	results := make(map[*kgo.Record]error, len(recs))
 	for _, res := range p.Parts.Client.ProduceSync(ctx, recs...) {
-		i := at[slices.Index(recs, res.Record)]
-		if res.Err == nil {
+		results[res.Record] = res.Err
+	}
+	for k, rec := range recs {
+		i, err := at[k], results[rec]
+		if err != nil && len(recs) > 1 && isPoison(produceError(rec, err)) { // Kafka refuses a batch as a whole
+			err = p.Parts.Client.ProduceSync(ctx, recordOf(&b.Raw[i])).FirstErr()
+		}
+		if err == nil {
 			b.Drop(i, pipeline.Written)
 			continue
 		}
-		err := produceError(res.Record, res.Err)
+		err = produceError(rec, err)
 		if !isPoison(err) {
 			failed = err
 			continue
@@ -112,6 +109,20 @@ func (p *SourceReplay) produce(ctx context.Context, b *pipeline.Batch) error {
 		b.Drop(i, pipeline.Skipped)
 	}
 	return failed
+}
+
+func recordOf(raw *pipeline.Raw) *kgo.Record {
+	rec := &kgo.Record{Topic: raw.Topic, Key: raw.Key, Value: raw.Value, Partition: kafkaclient.AnyPartition}
+	if raw.Partition != data.NoPartition {
+		rec.Partition = raw.Partition
+	}
+	if raw.Timestamp >= 0 {
+		rec.Timestamp = time.UnixMilli(raw.Timestamp)
+	}
+	for _, h := range raw.Headers {
+		rec.Headers = append(rec.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value})
+	}
+	return rec
 }
 
 // earlier is [DLQ].Earlier.

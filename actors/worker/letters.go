@@ -53,7 +53,7 @@ func (w *Worker) Letters(ctx context.Context, name string, config map[string]str
 	// Of each partition the letters that were read and not taken yet, the newest first; from is
 	// down to where it was read.
 	heads, from := make(map[int32][]*Letter), maps.Clone(next)
-	for looked := 0; len(out) < p.Limit && looked < lettersLooked; {
+	for looked := 0; len(out) < p.Limit; {
 		windows := make(map[int32]span)
 		for part, at := range from {
 			if start := q.starts[part]; len(heads[part]) == 0 && at > start {
@@ -61,6 +61,9 @@ func (w *Worker) Letters(ctx context.Context, name string, config map[string]str
 			}
 		}
 		if len(windows) > 0 {
+			if looked >= lettersLooked {
+				break
+			}
 			if err := q.read(ctx, windows, func(l *Letter) bool {
 				if p.Wanted(l) {
 					l.Shorten()
@@ -172,8 +175,8 @@ func letterProps(worker, config map[string]string, name string) map[string]strin
 	return props
 }
 
-// letterQuiet is how long nothing may come before what is left of a window is taken for
-// compacted away.
+// letterQuiet is how long a poll waits. What is left of a window is taken for compacted away after
+// two polls that bring nothing from brokers that answer.
 const letterQuiet = 3 * time.Second
 
 // read hands the letters of a window of each partition to take, until that returns false.
@@ -188,7 +191,7 @@ func (q *letterQueue) read(ctx context.Context, windows map[int32]span, take fun
 		return configurationError("making the consumer of the dead letter queue", err)
 	}
 	defer cl.Close()
-	for len(from) > 0 {
+	for silent := 0; len(from) > 0 && silent < 2; {
 		wait, cancel := context.WithTimeout(ctx, letterQuiet)
 		fs := cl.PollRecords(wait, letterWindow)
 		quiet := wait.Err() != nil
@@ -197,8 +200,13 @@ func (q *letterQueue) read(ctx context.Context, windows map[int32]span, take fun
 			return ctx.Err()
 		}
 		if quiet && fs.NumRecords() == 0 {
-			return nil
+			if err := q.answers(ctx, cl); err != nil {
+				return err
+			}
+			silent++
+			continue
 		}
+		silent = 0
 		if err := fs.Err(); err != nil {
 			return asking("reading topic "+q.topic, err)
 		}
@@ -212,6 +220,17 @@ func (q *letterQueue) read(ctx context.Context, windows map[int32]span, take fun
 				delete(from, r.Partition)
 			}
 		}
+	}
+	return nil
+}
+
+// answers returns an error unless the leaders of all partitions answer soon.
+func (q *letterQueue) answers(ctx context.Context, cl *kgo.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, letterQuiet)
+	defer cancel()
+	ends, err := kadm.NewClient(cl).ListEndOffsets(ctx, q.topic)
+	if err = cmp.Or(err, ends.Error()); err != nil {
+		return asking("reading topic "+q.topic, err)
 	}
 	return nil
 }

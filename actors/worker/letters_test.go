@@ -3,6 +3,7 @@ package worker
 import (
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -77,5 +78,32 @@ func TestLettersPageByPage(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestLettersOfManyPartitions: a page has letters although its first read looks at all it may.
+func TestLettersOfManyPartitions(t *testing.T) {
+	const partitions = lettersLooked / letterWindow
+	var recs []*kgo.Record
+	for i := range int32(lettersLooked) {
+		recs = append(recs, &kgo.Record{Partition: i % partitions})
+	}
+	w, config := letterTopic(t, partitions, recs...)
+	if list, _, err := w.Letters(t.Context(), "sink", config, LetterPage{Limit: 20, Wanted: func(*Letter) bool { return true }}); len(list) != 20 {
+		t.Errorf("%d letters, %v", len(list), err)
+	}
+}
+
+// TestLettersOfASilentBroker: letters that can't be read are not taken for compacted away.
+func TestLettersOfASilentBroker(t *testing.T) {
+	t.Parallel()
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = silent.Close() })
+	q := &letterQueue{topic: "dead", opts: []kgo.Opt{kgo.SeedBrokers(silent.Addr().String())}}
+	if err := q.read(t.Context(), map[int32]span{0: {0, 10}}, func(*Letter) bool { return true }); err == nil || !strings.Contains(err.Error(), "topic dead") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -155,9 +155,7 @@ func (r *replayer) next(ctx context.Context) (out []*Letter, err error) {
 					return true
 				}
 				// Two of one place come one after the other.
-				if bytes += l.Size; len(out) > 0 && (bytes > replayBytes || slices.ContainsFunc(out, func(o *Letter) bool {
-					return o.Raw.Offset == l.Raw.Offset && o.Raw.Partition == l.Raw.Partition && o.Raw.Topic == l.Raw.Topic
-				})) {
+				if bytes += l.Size; len(out) > 0 && (bytes > replayBytes || slices.ContainsFunc(out, func(o *Letter) bool { return samePlace(o, l) })) {
 					at = l.Offset
 					return false
 				}
@@ -174,6 +172,37 @@ func (r *replayer) next(ctx context.Context) (out []*Letter, err error) {
 		}
 	}
 	return nil, nil
+}
+
+// samePlace reports whether two letters are about the same place. Only its id tells that of a source's.
+func samePlace(a, b *Letter) bool {
+	if a.Note.Source != nil {
+		return a.Note.ID == b.Note.ID
+	}
+	return a.Raw.Offset == b.Raw.Offset && a.Raw.Partition == b.Raw.Partition && a.Raw.Topic == b.Raw.Topic
+}
+
+// sweepTime is how long a request that ends early looks ahead. The letters of one record are
+// usually close to each other.
+const sweepTime = 5 * time.Second
+
+// sweep finds further letters of what was replayed among those that are left: the next request
+// does not know these records.
+func (r *replayer) sweep(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, sweepTime)
+	defer cancel()
+	windows := make(map[int32]span)
+	for part, left := range r.left {
+		if left[0] < left[1] {
+			windows[part] = span{left[0], left[1]}
+		}
+	}
+	_ = r.q.read(ctx, windows, func(l *Letter) bool { // what it does not reach is replayed
+		if r.seen[contentOf(l)] && r.want.Wanted(l) {
+			r.again = append(r.again, l)
+		}
+		return true
+	})
 }
 
 // home makes sure that the topic of a letter's record is known. One that does not tell it is from
@@ -224,7 +253,8 @@ func (r *replayer) runBy(ctx context.Context, p replays, letters []*Letter) erro
 		}
 		if time.Now().After(r.want.Until) {
 			r.result.Left = r.left
-			return nil
+			r.sweep(ctx)
+			break
 		}
 		if letters, err = r.next(ctx); err != nil {
 			return err

@@ -40,7 +40,7 @@ func TestReplayer(t *testing.T) {
 	}{
 		"all":                {"orders", "", time.Hour, "a b|another, of the topic that was made anew bare c", []int64{0, 1, 2, 3, 4, 5, 6}, false},
 		"of several topics":  {"orders,others", "", time.Hour, "a b|another, of the topic that was made anew c", []int64{0, 1, 2, 3, 5, 6}, false},
-		"the time is over":   {"orders", "", -1, "a b", []int64{0, 1}, true},
+		"the time is over":   {"orders", "", -1, "a b", []int64{0, 1, 2, 6}, true},
 		"one that fails":     {"orders", "c", time.Hour, "a b|another, of the topic that was made anew bare c", []int64{0, 1, 2, 3, 4, 6}, false},
 		"the first that do":  {"orders", "a", time.Hour, "a b", []int64{1}, false},
 		"none that is to be": {"orders", "", time.Hour, "", nil, false},

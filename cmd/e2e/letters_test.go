@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/troupeio/troupe/cluster"
+	"github.com/troupeio/troupe/internal/kafkatest"
 )
 
 // TestDeadLetterLoop sends records to the dead letter queue of a sink, finds them there, and replays them
@@ -162,5 +163,34 @@ func TestReplayThroughADeath(t *testing.T) {
 	}
 	if twice := len(lines) - len(bad); twice > 1000 {
 		t.Errorf("%d were written twice", twice)
+	}
+}
+
+// TestSourceReplay replays many letters of a source, of which Kafka refuses two. The others are
+// written once, in their order, and the two stay the letters that they were.
+func TestSourceReplay(t *testing.T) {
+	addr, name, in := kafkatest.Shared(t).Addr(), unique("replay"), filepath.Join(t.TempDir(), "in.txt")
+	createTopic(t, addr, name, 1, "max.message.bytes", "50000")
+	good, large := numberedLines("line ", 0, 2000), strings.Repeat("x", 60_000)
+	appendLines(t, in, slices.Concat(good[:1990], []string{large}, good[1990:1995], []string{large}, good[1995:])...)
+	w := startWorker(t, distributedProps(t, addr))
+	config := fileSource(name, in, name, "errors.tolerance", "all", "errors.deadletterqueue.topic.name", name+"-dead")
+	w.put(name, with(config, "transforms", "c", "transforms.c.type", "org.apache.kafka.connect.transforms.Cast$Value", "transforms.c.spec", "int32"))
+	eventually(t, func() string {
+		if got := w.rest(200, "GET", at(name)+"/audit", nil); !strings.Contains(got, `"failed":2002`) {
+			return got
+		}
+		return ""
+	})
+	w.rest(200, "PUT", at(name)+"/config", config)
+	if got := w.rest(200, "POST", at(name)+"/dlq/replay", map[string]any{"all": true}); !strings.Contains(got, `"written":2000,"failed":2,`) {
+		t.Errorf("replayed: %s", got)
+	}
+	if got := topicNow(t, addr, name); !slices.Equal(got, good) {
+		t.Errorf("%d records, want %d in order", len(got), len(good))
+	}
+	left := w.rest(200, "GET", at(name)+"/dlq?limit=2", nil)
+	if !strings.Contains(left, `-1991","tries":2`) || !strings.Contains(left, `-1997","tries":2`) {
+		t.Errorf("the letters are %s", left)
 	}
 }
