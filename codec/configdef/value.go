@@ -232,7 +232,6 @@ func doubleText(f float64) string {
 
 // normalizeDefault brings a default to the type that ParseType would give.
 func normalizeDefault(name string, value any, t Type) (any, error) {
-	bad := fmt.Errorf("the default of %s is a %T, which is no %s", name, value, t)
 	switch v := value.(type) {
 	case nil:
 		return nil, nil
@@ -270,7 +269,7 @@ func normalizeDefault(name string, value any, t Type) (any, error) {
 			return v, nil
 		}
 	}
-	return nil, bad
+	return nil, fmt.Errorf("the default of %s is a %T, which is no %s", name, value, t)
 }
 
 // ConvertToString renders a parsed value as ConfigDef.convertToString does: lists

@@ -211,10 +211,11 @@ func (r *Request) order() []string {
 // predicates that it names.
 func (r *Request) Def(connector Plugin) (*configdef.Def, error) {
 	plugins := catalog{r.Plugins}
-	d := SinkDef()
+	def := SinkDef
 	if connector.Kind == connectors.SourceKind {
-		d = SourceDef()
+		def = SourceDef
 	}
+	d := def()
 	completeConnector(d, plugins, connector, r.Config)
 	completeConverters(d, plugins, r.Worker, r.Config)
 	if err := Enrich(d, r.Plugins, r.Config); err != nil {

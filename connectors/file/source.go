@@ -56,7 +56,7 @@ type SourceTask struct {
 	encoding string    // "": lines are bytes that are taken for UTF-8
 	missing  time.Time // when the file was first looked for and not there
 	said     string    // what the task waits for
-	fed      time.Time // when there were lines last, or the task began
+	fed      time.Time // when there were lines last; at first, when the file was written
 	empty    time.Time // when the last poll ended, if it found nothing
 
 	// Of tail.Bytes(): whole lines end at end; up to scanned it has been searched
@@ -269,6 +269,9 @@ func (t *SourceTask) open(ctx context.Context) (bool, error) {
 		return false, connectors.Errorf("following %s: %w", t.path, err)
 	}
 	t.tail = tail
+	if st.Mode().IsRegular() && st.ModTime().Before(t.fed) {
+		t.fed = st.ModTime()
+	}
 	t.say("")
 	return true, nil
 }
