@@ -40,12 +40,19 @@ fi
 
 status=0
 go test -timeout 30m -p 2 "$@" $(go list ./... | grep -v /cmd/e2e) || status=$?
+# The race detector where goroutines meet. Its builds get what the next tests leave of the processors.
+racing=(./actors/... ./cluster/... ./restapi/... ./connectors/jdbc/...)
+race_build=
+if [ "${TROUPE_TEST_RACE:-1}" = 1 ]; then
+  nice -n 19 go test -race -p 1 -exec true "${racing[@]}" >/dev/null &
+  race_build=$!
+fi
 # The tests that start the program measure times, so no others run beside them.
 go test -timeout 50m "$@" ./cmd/e2e || status=$?
 
-# The race detector where goroutines meet.
-if [ $status -eq 0 ] && [ "${TROUPE_TEST_RACE:-1}" = 1 ]; then
-  go test -race -timeout 30m -p 2 ./actors/... ./cluster/... ./restapi/... ./connectors/jdbc/... || status=$?
+if [ -n "$race_build" ]; then
+  wait "$race_build" || status=$?
+  [ $status -ne 0 ] || go test -race -timeout 30m -p 2 "${racing[@]}" || status=$?
 fi
 
 if [ -n "$missing" ]; then
