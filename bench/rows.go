@@ -77,6 +77,9 @@ var rows = append([]row{
 		metrics: throughput(target{timesConnect, 5}, target{timesBare, 0.7}), run: source(lineLength, 1, nil, plain)},
 	{key: "once-100ms", title: "the same, exactly once, a transaction each 100 ms", metrics: throughput(), run: once(100)},
 	{key: "once-1s", title: "the same, exactly once, a transaction each second", metrics: throughput(), run: once(1000)},
+	{key: "seam", title: "file → topic, at least once, beside the build before exactly once", metrics: seamMetrics, run: runSeam, ours: true, note: seamNote},
+	{key: "source-small", title: "file → topic, 95-byte lines, task.buffer.bytes of 2 MiB", metrics: throughput(), ours: true,
+		run: withSetting("task.buffer.bytes", "2097152", source(lineLength, 1, nil, plain))},
 	{key: "kcat", title: "file → topic, 95-byte lines, beside kcat", metrics: kcatMetrics, run: runKcat, ours: true, note: kcatNote},
 	{key: "source-smt", title: "file → topic, 4 SMTs, JsonConverter with schemas",
 		metrics: withCPU(throughput(target{timesConnect, 5}), target{atMost, 2}), run: source(lineLength, 1, fourTransforms, hoisted)},
@@ -141,6 +144,7 @@ var rows = append([]row{
 		{"resident", "resident, the largest worker", "MB", false, nil},
 		{"goroutines", "goroutines, the most of a worker", "", false, nil},
 		{"idlecpu", "idle CPU over 20 s, the busiest worker", "% of a core", false, []target{{atMost, 5}}},
+		{"restcpu", "the same over the next two minutes", "% of a core", false, []target{{atMost, 5}}},
 		{"first", "kill to the first new record, median of a sample of moved sources", "s", false, nil},
 		{"last", "the same, slowest of the sample", "s", false, nil},
 		{"back", "kill to all running elsewhere, by the statuses", "s", false, nil},
@@ -252,8 +256,13 @@ func source(length, fewer int, config map[string]string, want form) func(context
 // once is the first source row with transactions of that many milliseconds.
 func once(interval int) func(context.Context, *env, string) (metrics, error) {
 	work := source(lineLength, 1, map[string]string{"transaction.boundary": "interval", "transaction.boundary.interval.ms": strconv.Itoa(interval)}, plain)
+	return withSetting("exactly.once.source.support", "enabled", work)
+}
+
+// withSetting is a row with one more setting of the worker.
+func withSetting(key, value string, work func(context.Context, *env, string) (metrics, error)) func(context.Context, *env, string) (metrics, error) {
 	return func(ctx context.Context, e *env, arm string) (metrics, error) {
-		e.more = map[string]string{"exactly.once.source.support": "enabled"}
+		e.more = map[string]string{key: value}
 		defer func() { e.more = nil }()
 		return work(ctx, e, arm)
 	}

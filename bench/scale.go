@@ -20,6 +20,8 @@ const (
 	// scaleSample is how many of the dead worker's sources get a line.
 	scaleSample = 20
 	scaleIdle   = 20 * time.Second
+	// scaleRest is long enough for all that an idle worker does at intervals.
+	scaleRest = 2 * time.Minute
 	// statusEvery is the pause between two looks at the statuses of all connectors,
 	// which are some hundred kilobytes.
 	statusEvery = 250 * time.Millisecond
@@ -29,11 +31,12 @@ const (
 	runWithin    = 3 * time.Minute
 	moveWithin   = 3 * time.Minute
 	backWithin   = 3 * time.Minute
-	scaleTimeout = createWithin + runWithin + moveWithin + backWithin + 2*time.Minute
+	scaleTimeout = createWithin + runWithin + moveWithin + backWithin + scaleRest + 2*time.Minute
 )
 
 const scaleNote = "`-connectors` sets their number. Half are file sources with one line each to begin with, half file sinks, over 50 topics, so that each sink writes the lines of all sources of its topic; " +
 	"creation is by 8 clients that ask all three workers. Any worker is killed, with the default settings of Troupe. After the kill a sample of 20 of its sources get a line each. " +
+	"The first 20 s of idling usually include the collection that gives back the memory of the creation. " +
 	"The statuses are looked at 4 times a second, which is the error of those times and part of the load."
 
 // scaled is the cluster of the row.
@@ -65,7 +68,7 @@ func runScale(ctx context.Context, e *env, arm string) (metrics, error) {
 	}{
 		{"creating the connectors", createWithin, s.create},
 		{"waiting until what was created works", moveWithin, s.works},
-		{"watching it idle", scaleIdle + time.Minute, s.idle},
+		{"watching it idle", scaleIdle + scaleRest + time.Minute, s.idle},
 		{"killing a worker", backWithin, s.kill},
 	} {
 		one, cancel := context.WithTimeout(ctx, part.within)
@@ -212,6 +215,9 @@ func (s *scaled) idle(ctx context.Context, m metrics) error {
 	}
 	var err error
 	if m["idlecpu"], err = s.busiest(ctx, scaleIdle); err != nil {
+		return err
+	}
+	if m["restcpu"], err = s.busiest(ctx, scaleRest); err != nil {
 		return err
 	}
 	m["resident"] = s.most(func(w *worker) float64 { return residentMB(w.proc.PID()) })
