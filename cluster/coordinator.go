@@ -136,8 +136,7 @@ type Coordinator struct {
 	regained   bool // the lease was lost before: starts are spread
 	busy       flights
 	stepped    uint64                   // of pokes that the deciding has seen
-	lookTook   time.Duration            // of the deciding goroutine, of which there is one: its last look at everything
-	lookEnded  time.Time                // likewise
+	pace       pace                     // of the deciding goroutine, of which there is one
 	handovers  map[string]*slowHandover // likewise: source connectors whose new tasks wait
 	fences     map[string]*fence        // likewise: of source connectors
 	nothingDue looked                   // of the loop: when this node had nothing to give up

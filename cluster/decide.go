@@ -35,13 +35,13 @@ func (c *Coordinator) decideSoon(l *leading) time.Duration {
 	c.stepped = c.poked.Load()
 	c.beside(&c.busy.deciding, func() {
 		// What comes in a burst is decided together.
-		if !c.sleep(max(decidePause, min(burstShare*c.lookTook, idleTick)-time.Since(c.lookEnded))) {
+		if !c.sleep(c.pace.afterChange()) {
 			return
 		}
 		ctx, cancel := context.WithTimeout(c.ctx, decideTimeout)
 		defer cancel()
 		next, err := c.decide(ctx, l)
-		next = min(next, max(idleTick, decideShare*c.lookTook)) // what changes has the loop look at once
+		next = min(next, c.pace.idle()) // what changes has the loop look at once
 		if err != nil && c.ctx.Err() == nil {
 			seldom.Log(c.Logger, slog.LevelWarn, "writing to the assignment log; it is tried again", "err", err)
 			c.sleep(retryPause)
@@ -55,14 +55,6 @@ func (c *Coordinator) decideSoon(l *leading) time.Duration {
 }
 
 const (
-	decidePause = 3 * time.Millisecond
-	// decideShare is how many times as long as a decision the pause after it is
-	// when nothing changes or is due: a look at everything takes a while in a cluster
-	// with thousands of connectors.
-	decideShare  = 1000
-	longestPause = 30 * time.Second
-	// burstShare is the same while changes follow each other, up to idleTick.
-	burstShare    = 20
 	decideTimeout = 15 * time.Second
 
 	gossipKeyBytes = 32 // AES-256
@@ -92,6 +84,7 @@ type round struct {
 	unsure   []string             // connectors of which only config providers know what they need
 	next     time.Duration
 	moved    int64 // units that go to another node
+	moving   bool  // a unit stops in order to start again
 	// stopping are the tasks, by connector, that have to stop before others of it start.
 	stopping map[string][]assign.Unit
 }
@@ -112,7 +105,7 @@ func (c *Coordinator) decide(ctx context.Context, l *leading) (next time.Duratio
 		r.records = append(r.records, c.Log.KeysRecord([][]byte{key}, r.now))
 	}
 	r.work()
-	c.lookTook, c.lookEnded = time.Since(begun), time.Now()
+	c.pace.looked(time.Since(begun), r.moving)
 	if len(r.records) > 0 {
 		if err := c.append(ctx, l, r.records...); err != nil {
 			return 0, err
@@ -271,6 +264,7 @@ func (r *round) place() {
 				continue // else placed anew below, if it is wanted
 			}
 			// Still on its way: it counts where it goes to, and is given to nobody.
+			r.moving = r.moving || e.To != ""
 			if e.To != e.Node {
 				moving++
 			}
@@ -454,6 +448,7 @@ func (r *round) assign(u assign.Unit, node, reason string) {
 // revoke has a unit stop. The record keeps the offset that the stay was decided on: it
 // tells with which task configurations the task runs.
 func (r *round) revoke(u assign.Unit, e assign.Entry, to, reason string) assign.Record {
+	r.moving = r.moving || to != ""
 	deadline := r.now.Add(r.c.RevokeTimeout)
 	return r.set(u, assign.Record{State: assign.Revoking, Node: e.Node, Member: e.Member, Epoch: e.Offset, To: to, Deadline: deadline.UnixMilli(),
 		Config: e.Config, Since: r.began(u, e), Reason: reason, Deaths: e.Deaths})
