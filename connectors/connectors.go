@@ -274,7 +274,7 @@ type PreCommitter interface {
 // Passive is implemented by sink tasks that do nothing by time.
 type Passive interface {
 	// Passive reports whether the task can do without empty batches and commits at every
-	// interval. Once all its records are committed, the worker then calls it once a minute.
+	// interval. Once all its records are committed, the worker then calls it every 25 s.
 	Passive() bool
 }
 

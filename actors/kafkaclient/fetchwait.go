@@ -46,8 +46,8 @@ func (w *fetchWait) next() time.Duration {
 	if quiet := now.Sub(time.Unix(0, w.moved.Load())); quiet < mostFetchWait {
 		return max(quiet, leastFetchWait)
 	}
-	// The fetches of idle sinks end together, at a full second: the process wakes up once for many.
-	return now.Add(mostFetchWait).Truncate(time.Second).Sub(now)
+	// The fetches of idle sinks end together: the process wakes up once for many.
+	return onGrid(now.Add(mostFetchWait), time.Second).Sub(now)
 }
 
 // dial returns a dial function with whose connections fetches wait as they should.

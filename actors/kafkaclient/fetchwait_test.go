@@ -28,6 +28,7 @@ func TestFetchWait(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer cl.Close()
+		time.Sleep(phase)
 		w, out := &fetchWait{}, &written{}
 		w.OnNewClient(cl)
 		conn := &fetchConn{out, w}

@@ -1,6 +1,7 @@
 package kafkaclient
 
 import (
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +18,14 @@ const (
 	retryTimeout = 30 * time.Second
 )
 
+// phase shifts the moments of this process, so that not all nodes ask the brokers at once.
+var phase = rand.N(time.Second).Truncate(time.Millisecond)
+
+// onGrid returns the last moment of a grid that is not after t.
+func onGrid(t time.Time, grid time.Duration) time.Time {
+	return t.Add(-phase).Truncate(grid).Add(phase)
+}
+
 // heartbeatsTogether has consumers send their heartbeats at the same moments. Waking up costs a
 // process more than the heartbeat does, and with hundreds of idle sinks that is most of its work.
 //
@@ -29,7 +38,7 @@ func heartbeatsTogether(interval, session time.Duration) []kgo.Opt {
 		switch now := time.Now(); kmsg.Key(key) {
 		case kmsg.Heartbeat:
 			if now.Sub(time.Unix(0, last.Load())) >= interval { // one out of turn is a question of the task
-				at := now.Add(heartbeatGrid).Truncate(heartbeatGrid)
+				at := onGrid(now.Add(heartbeatGrid), heartbeatGrid)
 				last.Store(at.UnixNano())
 				time.Sleep(at.Sub(now))
 			}

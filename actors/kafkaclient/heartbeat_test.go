@@ -40,7 +40,7 @@ func TestHeartbeatsTogether(t *testing.T) {
 				t.Errorf("a heartbeat out of turn took %v: %v", time.Since(asked), err)
 			}
 			at := <-beats
-			if at.Sub(last) != 3*time.Second || !at.Equal(at.Truncate(heartbeatGrid)) {
+			if at.Sub(last) != 3*time.Second || !at.Equal(onGrid(at, heartbeatGrid)) {
 				t.Errorf("a heartbeat at %v after one at %v", at, last)
 			}
 			last = at

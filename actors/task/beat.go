@@ -15,8 +15,9 @@ const (
 	// restAfter is how many ticks in a row must find nothing to do before a beat slows down.
 	// A task's pools are empty by then.
 	restAfter = 3
-	// restingCommits is the interval of commits while there is nothing to commit: Kafka Connect's default.
-	restingCommits = time.Minute
+	// restingCommits is the interval of commits while there is nothing to commit. Each window of the
+	// metrics has one.
+	restingCommits = 25 * time.Second
 )
 
 // beat ticks at an interval, and at a longer one while its task is idle. Ticks that nobody waits
