@@ -25,8 +25,10 @@ const (
 	// it does so a third as often. One that is idle keeps Go's pace, and so stays small.
 	busyHeap    = 64 << 20
 	busyPercent = 300
-	// A process is busy when collections come this close, and idle when this far apart.
-	busyEvery = time.Second
+	// The heap gets more room while collections come closer than busyEvery, and less while they
+	// are further apart than easyEvery. After idleEvery it has Go's own.
+	busyEvery = 70 * time.Millisecond
+	easyEvery = 2 * busyEvery
 	idleEvery = 10 * time.Second
 	// limitStep is the least change of the target, as a part of it: setting it stops
 	// the process for a moment.
@@ -111,9 +113,11 @@ func percentFor(live int64, since time.Duration, percent int) int {
 	switch {
 	case since > idleEvery:
 		return goPercent
-	case since > busyEvery:
-		return percent
+	case since > easyEvery:
+		percent -= step
+	case since < busyEvery:
+		percent += step
 	}
 	room := int(busyHeap*100/max(live, 1)) - 100
-	return min(max(room-room%step, goPercent), busyPercent)
+	return max(goPercent, min(percent, room-room%step, busyPercent))
 }

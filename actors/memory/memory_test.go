@@ -80,13 +80,15 @@ func TestPercentFor(t *testing.T) {
 	}{
 		{3 * mib, time.Minute, 100, 100},
 		{3 * mib, time.Minute, 300, 100}, // idle again
-		{10 * mib, 20 * time.Millisecond, 100, 300},
-		{10 * mib, 3 * time.Second, 300, 300}, // neither busy nor idle
+		{10 * mib, 20 * time.Millisecond, 100, 150},
+		{10 * mib, 20 * time.Millisecond, 300, 300},
+		{10 * mib, 100 * time.Millisecond, 200, 200},
+		{10 * mib, 3 * time.Second, 300, 250}, // collections cost little
 		{10 * mib, 3 * time.Second, 100, 100},
 		{20 * mib, 20 * time.Millisecond, 300, 200}, // more is held
 		{60 * mib, 20 * time.Millisecond, 200, 100},
 		{500 * mib, 20 * time.Millisecond, 100, 100},
-		{0, 0, 100, 300},
+		{0, 0, 100, 150},
 	} {
 		if got := percentFor(tt.live, tt.since, tt.percent); got != tt.want {
 			t.Errorf("%d MiB live, %v after the last, %d %%: %d %%, want %d %%", tt.live/mib, tt.since, tt.percent, got, tt.want)
