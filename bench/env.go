@@ -49,6 +49,7 @@ func newEnv(s settings, dir, addr string) (*env, error) {
 		return e, nil
 	}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.UnknownTopicRetries(-1), // a busy broker takes a while to serve a topic that it has created
 		kgo.MaxBufferedRecords(100_000),
 		// A topic that appears is to be seen at once.
 		kgo.MetadataMinAge(10*time.Millisecond))
