@@ -73,11 +73,11 @@ type memoryLimit struct {
 }
 
 func (m *memoryLimit) adjust() {
-	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
+	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
 	metrics.Read(s)
-	live, besides := s[0].Value.Uint64(), int64(s[1].Value.Uint64())
-	for _, heap := range s[2:] {
+	live, stacks, besides := s[0].Value.Uint64(), int64(s[1].Value.Uint64()), int64(s[2].Value.Uint64())
+	for _, heap := range s[3:] {
 		besides -= int64(heap.Value.Uint64())
 	}
 	now := time.Now()
@@ -87,7 +87,7 @@ func (m *memoryLimit) adjust() {
 		m.percent = percent
 		debug.SetGCPercent(percent)
 	}
-	limit := limitFor(int64(live), besides)
+	limit := limitFor(int64(live), besides+stacks) // the stacks of tasks that start must not take the heap's room
 	if change := math.Abs(float64(limit-m.limit)) / float64(m.limit); change < limitStep {
 		return
 	}
