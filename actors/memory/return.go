@@ -15,8 +15,9 @@ const (
 	longCalm = 2 * time.Minute
 	// worthReturning is the least that is given back: a collection costs something, too.
 	worthReturning = 16 << 20
-	// returnShare is how many times as long as our own collection the pause before the next one is.
-	returnShare = 500
+	// pausePerMiB spaces our own collections by what they have to scan: a MiB takes about 2 ms. The
+	// time that one took is no measure, since it grows with the pages returned and the machine's load.
+	pausePerMiB = time.Second
 	// heldByFew is what a process with little to do holds. One that holds more may have let go of it since.
 	heldByFew = 96 << 20
 )
@@ -31,7 +32,7 @@ type returner struct {
 	next  time.Duration // until memory is looked at again after our own collection
 	own   bool          // the next collection that is told of is our own
 	kept  uint64        // what the process held after the last time
-	again time.Time     // before then only a burst is worth another collection
+	last  time.Time     // of our own collection
 }
 
 // collected is called after each collection.
@@ -58,15 +59,21 @@ func (r *returner) giveBack() {
 	if have < r.kept+r.kept/4+worthReturning && have < heldByFew {
 		return
 	}
-	if early := time.Until(r.again); early > 0 && have < 2*r.kept { // a heap doubles without a burst too
+	if early := time.Until(r.last.Add(pause())); early > 0 && have < 2*r.kept { // a heap doubles without a burst too
 		r.timer.Reset(early)
 		return
 	}
-	begun := time.Now()
 	debug.FreeOSMemory()
 	r.own, r.next = true, min(2*r.next, longCalm)
-	r.again = begun.Add(min(returnShare*time.Since(begun), longCalm))
-	r.kept = held()
+	r.kept, r.last = held(), time.Now()
+	r.timer.Reset(r.next) // a collection is not reported if it begins while the one before is
+}
+
+// pause is how long after our own collection only a burst is worth another.
+func pause() time.Duration {
+	s := []metrics.Sample{{Name: "/gc/scan/total:bytes"}}
+	metrics.Read(s)
+	return min(time.Duration(s[0].Value.Uint64()>>20)*pausePerMiB, longCalm)
 }
 
 // held is how much memory the process has from the system, in bytes.
