@@ -53,9 +53,10 @@ type Batch struct {
 	// plugin's own slice may have more behind it than the plugin gave away.
 	Recycle bool
 
-	Bytes  int64     // the credit that the batch holds
-	Polled time.Time // when it came into being
-	Trail  Trail     // nil: there are no traces
+	Bytes   int64     // the credit that the batch holds
+	Entered int64     // bytes that it held when it was polled or consumed
+	Polled  time.Time // when it came into being
+	Trail   Trail     // nil: there are no traces
 
 	// Entry is the ledger's account of the batch; the pipeline does not look at it.
 	Entry any

@@ -29,6 +29,7 @@ type incarnation struct {
 	sys     *actor.ActorSystem
 	stages  []*stage
 	credit  *credit
+	growth  growth
 	gate    *gate
 	plugin  *plugin
 	pool    batchPool
@@ -60,14 +61,9 @@ func (i *incarnation) init(c Common, spans Spans, n int, tell func(event)) {
 	i.ctx, i.cancel = context.WithCancel(pprof.WithLabels(context.Background(), pprof.Labels(TaskLabel, c.ID.String())))
 	i.pollCtx, i.stopPoll = context.WithCancel(i.ctx)
 	i.waits = newWaits(c.Log, c.ID.Connector, func(text string) { i.tell(event{n: i.n, kind: evWaiting, text: text}) })
+	i.growth.known = make(chan struct{})
 	i.plugin = &plugin{log: c.Log, ctx: i.pollCtx, failed: i.fail, count: &c.Metrics.Goroutines, waits: i.waits}
 }
-
-// maxBatches bounds the batches in flight beside their bytes, so that a hand-over
-// between two stages never waits: each batch takes at least its part of the budget.
-const maxBatches = 1024
-
-func leastBytes(budget int64) int64 { return (budget + maxBatches - 1) / maxBatches }
 
 // setPaused implements run.
 func (i *incarnation) setPaused(p bool) { i.gate.set(p) }
@@ -149,14 +145,6 @@ func (i *incarnation) transformBy(chain *pipeline.Chain, b *pipeline.Batch, topi
 	return i.stageSpan(b, "transform", topic, func() error { return chain.Apply(i.pollCtx, b) })
 }
 
-// takeCredit books a batch that enters, giveCredit one that is done with.
-func (i *incarnation) takeCredit(bytes int64) {
-	i.credit.take(bytes)
-	i.commits.wake()
-	i.waits.ticks.wake()
-	i.common.Metrics.Credit.Store(i.credit.inUse())
-}
-
 // finish ends a batch: its times and trail are closed, what it is made of is used
 // again, and its credit goes back. records is how many it brought.
 func (i *incarnation) finish(b *pipeline.Batch, records int) {
@@ -166,8 +154,7 @@ func (i *incarnation) finish(b *pipeline.Batch, records int) {
 	}
 	bytes := b.Bytes
 	i.pool.put(b)
-	i.credit.give(bytes)
-	i.common.Metrics.Credit.Store(i.credit.inUse())
+	i.changeCredit(-bytes)
 }
 
 // stopPlugin calls the plugin's Stop.

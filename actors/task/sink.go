@@ -238,5 +238,9 @@ func (r *sinkRun) convert(b *pipeline.Batch) error {
 func (r *sinkRun) transform(b *pipeline.Batch) error {
 	b.Show(pipeline.ConvertStage, false)
 	defer b.EndSample()
-	return r.inTime("the transform chain", func() error { return r.transformBy(r.parts.Load().Chain, b, b.Raw[0].Topic) })
+	err := r.inTime("the transform chain", func() error { return r.transformBy(r.parts.Load().Chain, b, b.Raw[0].Topic) })
+	if err == nil {
+		r.recharge(b, sampledSize(b))
+	}
+	return err
 }

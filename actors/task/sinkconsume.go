@@ -17,7 +17,7 @@ func (r *sinkRun) consumeLoop(parts *SinkParts) error {
 	ctx, cancel := context.WithCancel(r.pollCtx)
 	defer func() { cancel() }()
 	for {
-		if !r.passGate(true) || r.credit.wait(r.pollCtx) != nil {
+		if !r.passGate(true) || r.waitForCredit() != nil {
 			return nil
 		}
 		// A poll of a topic in which nothing happens would not see a pause, or another limit.
@@ -113,19 +113,18 @@ func (r *sinkRun) dispatch(fs kgo.Fetches) {
 					traces.add(raw.Headers, carrier)
 				}
 			}
-			b.Bytes += int64(512 + len(rec.Key) + len(rec.Value))
+			b.Entered += sinkRecordBytes + rawSize(raw)
 		}
 	})
 	b.Records, b.Recycle = r.pool.slots(n)[:n], true
 	b.Reset(n)
 	b.Entry = e
-	b.Bytes = max(b.Bytes, leastBytes(r.Budget))
 	r.put.bookPolled(b.Raw, e.ends)
 	r.Metrics.Read.Add(int64(n))
 	r.Metrics.Active.Store(r.put.consumed(e.ends))
 	r.Metrics.Batches.Add(1)
 	storeMax(&r.Metrics.BatchMax, int64(n))
-	r.takeCredit(b.Bytes)
+	r.admit(b)
 	if r.traces != nil {
 		o := pipeline.Origin{Begun: b.Polled, Topic: b.Raw[0].Topic, Partition: data.NoPartition, Group: r.parts.Load().Group, Client: clientID(r.client), Remotes: traces.heads}
 		if len(e.ends) == 1 {

@@ -139,7 +139,7 @@ func (p *batchPool) put(b *pipeline.Batch) {
 		giveBack(&p.recs, b.Records)
 	}
 	giveBack(&p.raws, b.Raw)
-	b.Records, b.Raw, b.Bytes, b.Recycle = nil, nil, 0, false
+	b.Records, b.Raw, b.Bytes, b.Entered, b.Recycle = nil, nil, 0, 0, false
 	b.Reset(0)
 	p.batches.push(b)
 }

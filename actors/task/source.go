@@ -290,6 +290,7 @@ func (r *sourceRun) convert(b *pipeline.Batch) error {
 	b.Raw = take(&r.pool.raws, len(b.Records))
 	err := r.stageSpan(b, "convert", topicOf(b), func() error { return r.parts.Load().Converters.ToRaw(r.pollCtx, b) })
 	if err == nil {
+		r.recharge(b, producedSize(b))
 		b.Show(pipeline.ConvertStage, true)
 		b.EndSample()
 	}

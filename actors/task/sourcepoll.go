@@ -13,8 +13,9 @@ import (
 // Between the stages a record takes more than twice the memory that it takes in the client.
 const mostAhead = 2 << 20
 
-// aheadOf is what a batch takes of that. There is room for four, however large: one a stage.
-func aheadOf(b *pipeline.Batch) int64 { return min(b.Bytes, mostAhead/4) }
+// aheadOf is what a batch takes of that. There is room for four, however large: one a stage;
+// and for 128, however small.
+func aheadOf(b *pipeline.Batch) int64 { return min(max(b.Entered, mostAhead/128), mostAhead/4) }
 
 func (r *sourceRun) pollLoop() error {
 	task := r.parts.Load().Task
@@ -26,7 +27,7 @@ func (r *sourceRun) pollLoop() error {
 				pauser.Pause()
 			}
 		}
-		if !r.passGate(true) || r.credit.wait(r.pollCtx) != nil || r.ahead.wait(r.pollCtx) != nil {
+		if !r.passGate(true) || r.ahead.wait(r.pollCtx) != nil || r.waitForCredit() != nil {
 			return nil
 		}
 		if !r.hasPace() {
@@ -102,9 +103,8 @@ func (r *sourceRun) dispatch(recs []data.Record, polled time.Time) {
 	b.Reset(len(recs))
 	b.Polled = polled
 	for i := range recs {
-		b.Bytes += size(&recs[i])
+		b.Entered += recordSize(&recs[i])
 	}
-	b.Bytes = max(b.Bytes, leastBytes(r.Budget))
 	b.Recycle = r.lent.CompareAndSwap(unsafe.SliceData(recs), nil)
 	if r.parts.Load().Originals || r.records {
 		b.Originals = append([]data.Record(nil), recs...)
@@ -117,7 +117,7 @@ func (r *sourceRun) dispatch(recs []data.Record, polled time.Time) {
 	r.Metrics.Newest.Store(newest)
 	r.Metrics.Batches.Add(1)
 	storeMax(&r.Metrics.BatchMax, int64(len(recs)))
-	r.takeCredit(b.Bytes)
+	r.admit(b)
 	r.ahead.take(aheadOf(b))
 	if r.traces != nil {
 		b.Trail = r.traces.Begin(pipeline.Origin{Begun: time.Now(), Topic: recs[0].Topic, Partition: data.NoPartition, Client: r.clientID, Remotes: r.StartedBy.take()})
@@ -131,31 +131,6 @@ func (r *sourceRun) dispatch(recs []data.Record, polled time.Time) {
 	r.Metrics.Mailbox.Add(1)
 	r.stages[0].coming.Add(1)
 	r.sys.Root.Send(r.first, b)
-}
-
-// size estimates what a record holds in memory, bytes.
-func size(rec *data.Record) int64 { return 256 + valueSize(rec.Key) + valueSize(rec.Value) }
-
-func valueSize(v data.Value) (n int64) {
-	switch v.Kind() {
-	case data.KindString, data.KindBytes:
-		return int64(len(v.Bytes()))
-	case data.KindStruct:
-		n = 48
-		for _, f := range v.Struct().Values() {
-			n += 16 + valueSize(f)
-		}
-	case data.KindArray:
-		for _, e := range v.Elems() {
-			n += 16 + valueSize(e)
-		}
-	case data.KindMap:
-		m := v.Map()
-		for i := range m.Len() {
-			n += 32 + valueSize(m.KeyAt(i)) + valueSize(m.At(i))
-		}
-	}
-	return n
 }
 
 // sourceContext is what the plugin is given.

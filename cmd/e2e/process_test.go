@@ -519,9 +519,14 @@ func produceLines(t testing.TB, addr, topic string, lines ...string) {
 	for i, l := range lines {
 		recs[i] = &kgo.Record{Topic: topic, Value: []byte(l)}
 	}
+	produceRecords(t, addr, recs...)
+}
+
+func produceRecords(t testing.TB, addr string, recs ...*kgo.Record) {
+	t.Helper()
 	cl := kafkaClient(t, addr, kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(50))
 	if err := cl.ProduceSync(soon(t), recs...).FirstErr(); err != nil {
-		t.Fatalf("producing to %s: %v", topic, err)
+		t.Fatalf("producing to %s: %v", recs[0].Topic, err)
 	}
 }
 

@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/troupeio/troupe/internal/kafkatest"
 )
 
@@ -79,4 +82,57 @@ func TestBlockedSinkKeepsItsBudget(t *testing.T) {
 		return ""
 	})
 	w.stop()
+}
+
+// TestBudgetCountsWhatRecordsHold: headers count, and so does what transforms and converters add.
+// The other end takes nothing, and each input would fill 100 MB to 1 GB.
+func TestBudgetCountsWhatRecordsHold(t *testing.T) {
+	const mostMB = 100                              // more than the idle node, with a budget of 16 MiB
+	k, err := kfake.NewCluster(kfake.NumBrokers(1)) // it creates no topic for a source
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(k.Close)
+	addr, large := k.ListenAddrs()[0], strings.Repeat("x", 20_000)
+	holds := func(t *testing.T, config map[string]string, settings ...string) {
+		t.Helper()
+		w := startWorker(t, distributedProps(t, addr, settings...))
+		idle := resident(t, w.PID())
+		w.put(config["name"], config)
+		w.waitTraceIs(config["name"], "Waiting:")
+		time.Sleep(2 * time.Second) // in which it would take more
+		more := resident(t, w.PID()) - idle
+		t.Logf("the process has grown by %d MB; %v", more, w.metrics("troupe_node_buffer_used_bytes"))
+		if more > mostMB {
+			t.Errorf("the process has grown by %d MB, want at most %d", more, mostMB)
+		}
+	}
+	for title, rec := range map[string]kgo.Record{
+		"headers of a sink's records": {Value: []byte("0"), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte(large)}}},
+		"a sink's records grow":       {Value: []byte("[" + strings.Repeat("0,", 500) + "0]")},
+	} {
+		t.Run(title, func(t *testing.T) {
+			t.Parallel()
+			name, recs := unique("stuck"), make([]*kgo.Record, 15_000)
+			createTopic(t, addr, name, 1)
+			for i := range recs {
+				recs[i] = &kgo.Record{Topic: name, Value: rec.Value, Headers: rec.Headers}
+			}
+			produceRecords(t, addr, recs...)
+			holds(t, map[string]string{"name": name, "connector.class": "ProbeSink", "topics": name, "fault": "retriable", "fault.times": "0",
+				"value.converter": jsonConverter, "value.converter.schemas.enable": "false", "consumer.override.max.poll.records": "100"})
+		})
+	}
+	for _, once := range []string{"disabled", "enabled"} {
+		t.Run("a source's records grow, exactly once "+once, func(t *testing.T) {
+			t.Parallel()
+			name, in := unique("growing"), filepath.Join(t.TempDir(), "in.txt")
+			appendLines(t, in, numberedLines("line", 0, 50_000)...)
+			holds(t, map[string]string{"name": name, "connector.class": "FileStreamSource", "file": in, "topic": name, "batch.size": "100",
+				"value.converter": jsonConverter, "transforms": "h,i",
+				"transforms.h.type": "org.apache.kafka.connect.transforms.HoistField$Value", "transforms.h.field": "line",
+				"transforms.i.type": "org.apache.kafka.connect.transforms.InsertField$Value", "transforms.i.static.field": "more", "transforms.i.static.value": large,
+			}, "exactly.once.source.support", once)
+		})
+	}
 }
