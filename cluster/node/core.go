@@ -62,6 +62,7 @@ func (n *Node) Start(ctx context.Context) (_ *Core, err error) {
 	c.system = actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(actorLog{n.Logs.Logger("troupe.actors").Handler()})
 	}))
+	shrinkRegistry(c.system)
 	c.pid = c.system.Root.Spawn(c.worker.ActorProps())
 	rates := telemetry.NewRates(c.worker)
 	c.Herder.Here = here{c.worker, states, rates, n.Plugins.Resolver.Hide}
