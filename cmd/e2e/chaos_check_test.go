@@ -45,6 +45,9 @@ func (c *chaos) check() {
 			c.await(func() string { return c.compare(p).lack(p.name) })
 		}
 		c.await(func() string { return c.audit(f.name, account) })
+		for _, s := range f.sinks {
+			c.await(func() string { return c.auditSink(s, places[0].read()) })
+		}
 		all = append(all, places...)
 	}
 	// Only when no node runs is it certain that nothing more comes twice.
@@ -98,8 +101,8 @@ func (c *chaos) waitAllRun() {
 	})
 }
 
-// expect reads the input of a flow. It returns where each record belongs, and what the source's
-// account has to say.
+// expect reads the input of a flow. It returns where each record belongs, the source's topic first,
+// and what the source's account has to say.
 func (c *chaos) expect(f *chaosFlow) ([]chaosPlace, restapi.Account) {
 	topic := func(name string, rule deliveryRule, want []string) chaosPlace {
 		return chaosPlace{"topic " + name, f, rule, want, func() []string {
@@ -115,13 +118,18 @@ func (c *chaos) expect(f *chaosFlow) ([]chaosPlace, restapi.Account) {
 	failed, sent := byFate(rest, fateSourcePoison)
 	places := []chaosPlace{topic(f.name, c.rule(), sent), topic(f.name+"-dead", letters, failed)}
 	for _, s := range f.sinks {
-		refused, written := []string(nil), sent
-		if s.picky {
-			refused, written = byFate(sent, fateSinkPoison)
-		}
+		refused, written := s.sort(sent)
 		places = append(places, chaosPlace{s.name, f, s.rule, written, s.read}, topic(s.name+"-dead", letters, refused))
 	}
 	return places, restapi.Account{In: int64(len(in)), Filtered: int64(len(filtered)), Failed: int64(len(failed)), Acknowledged: int64(len(sent))}
+}
+
+// sort says which records a sink refuses and which it writes.
+func (s chaosSink) sort(records []string) (refused, written []string) {
+	if s.picky {
+		return byFate(records, fateSinkPoison)
+	}
+	return nil, records
 }
 
 func byFate(records []string, fate string) (those, others []string) {
@@ -144,16 +152,32 @@ func (c *chaos) compare(p chaosPlace) arrivals {
 	return got
 }
 
-// audit says how the account of a source differs from what the checker has counted.
-func (c *chaos) audit(name string, want restapi.Account) string {
+func (c *chaos) account(name string) restapi.Account {
 	var a restapi.Audit
-	text := c.insist("GET", at(name)+"/audit", nil)
-	if err := json.Unmarshal([]byte(text), &a); err != nil {
+	if err := json.Unmarshal([]byte(c.insist("GET", at(name)+"/audit", nil)), &a); err != nil {
 		c.t.Fatal(err)
 	}
-	if a.Account != want {
-		return fmt.Sprintf("the account of %s is %s, want %+v", name, text, want)
+	return a.Account
+}
+
+// audit says how the account of a source differs from what the checker has counted.
+func (c *chaos) audit(name string, want restapi.Account) string {
+	if got := c.account(name); got != want {
+		return fmt.Sprintf("the account of %s is %+v, want %+v", name, got, want)
 	}
+	return ""
+}
+
+// auditSink says how the account of a sink differs from the records of its topic. One that keeps
+// its own offsets may have skipped some after a crash, and no more than it says.
+func (c *chaos) auditSink(s chaosSink, topic []string) string {
+	refused, written := s.sort(topic)
+	got := c.account(s.name)
+	failed, acknowledged := int64(len(refused))-got.Failed, int64(len(written))-got.Acknowledged
+	if failed < 0 || acknowledged < 0 || failed+acknowledged > got.Uncounted || got.Uncounted > 0 && !s.rule.once || got.In != got.Failed+got.Acknowledged {
+		return fmt.Sprintf("the account of %s is %+v, want %d failed and %d acknowledged", s.name, got, len(refused), len(written))
+	}
+	c.results = append(c.results, fmt.Sprintf("account of %-11s %7d records, %d uncounted", s.name, got.In, failed+acknowledged))
 	return ""
 }
 
