@@ -25,10 +25,6 @@ const (
 	// it does so a third as often. One that is idle keeps Go's pace, and so stays small.
 	busyHeap    = 40 << 20
 	busyPercent = 300
-	// tightPercent is the pace for a heap that would double beyond busyHeap, in a process with less than
-	// fewStacks of stacks. It holds the batches of a few tasks: large objects, which are quickly scanned.
-	tightPercent = 50
-	fewStacks    = 4 << 20
 	// The heap gets more room while collections come closer than busyEvery, and less while they
 	// are further apart than easyEvery. After idleEvery it has Go's own.
 	busyEvery = 70 * time.Millisecond
@@ -85,7 +81,7 @@ func (m *memoryLimit) adjust() {
 		besides -= int64(heap.Value.Uint64())
 	}
 	now := time.Now()
-	percent := percentFor(int64(live), stacks, now.Sub(m.last), m.percent)
+	percent := percentFor(int64(live), now.Sub(m.last), m.percent)
 	m.last = now
 	if percent != m.percent {
 		m.percent = percent
@@ -112,7 +108,7 @@ func limitFor(live, besides int64) int64 {
 
 // percentFor is how much more than what is live may come before the next collection, in
 // percent of it. since is the time since the collection before, percent what is set.
-func percentFor(live, stacks int64, since time.Duration, percent int) int {
+func percentFor(live int64, since time.Duration, percent int) int {
 	const step = 50 // setting it stops the process for a moment, too
 	switch {
 	case since > idleEvery:
@@ -121,9 +117,6 @@ func percentFor(live, stacks int64, since time.Duration, percent int) int {
 		percent -= step
 	case since < busyEvery:
 		percent += step
-	}
-	if live > busyHeap/2 && live < busyHeap && stacks < fewStacks {
-		return tightPercent
 	}
 	room := int(busyHeap*100/max(live, 1)) - 100
 	return max(goPercent, min(percent, room-room%step, busyPercent))

@@ -74,26 +74,23 @@ func TestLimitFor(t *testing.T) {
 func TestPercentFor(t *testing.T) {
 	const mib = 1 << 20
 	for _, tt := range []struct {
-		live, stacks  int64
+		live          int64
 		since         time.Duration
 		percent, want int
 	}{
-		{3 * mib, mib, time.Minute, 100, 100},
-		{3 * mib, mib, time.Minute, 300, 100}, // idle again
-		{10 * mib, mib, 20 * time.Millisecond, 100, 150},
-		{10 * mib, mib, 20 * time.Millisecond, 300, 300},
-		{10 * mib, mib, 100 * time.Millisecond, 200, 200},
-		{10 * mib, mib, 3 * time.Second, 300, 250}, // collections cost little
-		{10 * mib, mib, 3 * time.Second, 100, 100},
-		{13 * mib, mib, 20 * time.Millisecond, 300, 200}, // more is held
-		{25 * mib, mib, 100 * time.Millisecond, 100, 50}, // a task with a full budget
-		{25 * mib, mib, time.Minute, 50, 100},
-		{25 * mib, 10 * mib, 100 * time.Millisecond, 50, 100}, // hundreds of tasks
-		{60 * mib, mib, 20 * time.Millisecond, 200, 100},
-		{500 * mib, mib, 20 * time.Millisecond, 100, 100},
-		{0, 0, 0, 100, 150},
+		{3 * mib, time.Minute, 100, 100},
+		{3 * mib, time.Minute, 300, 100}, // idle again
+		{10 * mib, 20 * time.Millisecond, 100, 150},
+		{10 * mib, 20 * time.Millisecond, 300, 300},
+		{10 * mib, 100 * time.Millisecond, 200, 200},
+		{10 * mib, 3 * time.Second, 300, 250}, // collections cost little
+		{10 * mib, 3 * time.Second, 100, 100},
+		{13 * mib, 20 * time.Millisecond, 300, 200}, // more is held
+		{60 * mib, 20 * time.Millisecond, 200, 100},
+		{500 * mib, 20 * time.Millisecond, 100, 100},
+		{0, 0, 100, 150},
 	} {
-		if got := percentFor(tt.live, tt.stacks, tt.since, tt.percent); got != tt.want {
+		if got := percentFor(tt.live, tt.since, tt.percent); got != tt.want {
 			t.Errorf("%d MiB live, %v after the last, %d %%: %d %%, want %d %%", tt.live/mib, tt.since, tt.percent, got, tt.want)
 		}
 	}
