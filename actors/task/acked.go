@@ -74,7 +74,10 @@ func (r acked) last(abandoned bool) {
 	if r.lapsed.Load() && r.Reached != nil && !r.committer { // a plugin that hears of each record has not heard of these
 		r.commitMu.Lock()
 		defer r.commitMu.Unlock()
-		r.Reached.leave(r.ledger.Take())
+		// Letters that are on their way are given up, so their records must be read again.
+		if offsets := r.ledger.Take(); r.parts.Load().DLQ.idle() {
+			r.Reached.leave(offsets)
+		}
 		return
 	}
 	if !abandoned {

@@ -233,12 +233,14 @@ func (d *DLQ) written() int64 {
 	return d.Counters.DLQRequests.Load() - int64(len(d.out))
 }
 
-// idle reports whether all reports are written.
+// idle reports whether all reports are written, or there is no queue.
 func (d *DLQ) idle() bool {
+	if d == nil {
+		return true
+	}
 	d.mu.Lock()
-	lost := d.lost
-	d.mu.Unlock()
-	return lost == nil && d.sender().Idle()
+	defer d.mu.Unlock()
+	return d.lost == nil && len(d.out) == 0
 }
 
 // Flush waits until all reports are written. It fails when one could not be.

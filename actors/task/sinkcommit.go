@@ -106,7 +106,7 @@ func (r *sinkRun) commit(parts []connectors.TopicPartition, wait bool) {
 // report is about must not be committed before.
 func (r *sinkRun) reportsAreOut() bool {
 	dlq := r.parts.Load().DLQ
-	if dlq == nil || dlq.idle() {
+	if dlq.idle() {
 		return true
 	}
 	if r.lapsed.Load() {

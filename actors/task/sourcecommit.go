@@ -23,6 +23,10 @@ func (r *sourceRun) recordCommitLoop() {
 			if !ok {
 				continue
 			}
+			// A plugin may delete a record that it has heard of.
+			if slices.Contains(f.batch.States, pipeline.Skipped) && r.lettersAreOut(r.ctx) != nil {
+				return // the task ends
+			}
 			if r.dead.Load() || !r.allowed() {
 				return // the plugin is stopped
 			}

@@ -127,7 +127,7 @@ func (r *sourceRun) storeOffsets(ctx context.Context, offsets []PartitionOffset)
 // lettersAreOut waits until the dead letter queue has what was reported.
 func (r *sourceRun) lettersAreOut(ctx context.Context) error {
 	dlq := r.parts.Load().DLQ
-	if dlq == nil || dlq.idle() {
+	if dlq.idle() {
 		return nil
 	}
 	if err := dlq.Flush(ctx); err != nil {
