@@ -74,10 +74,13 @@ func (r acked) last(abandoned bool) {
 	if r.lapsed.Load() && r.Reached != nil && !r.committer { // a plugin that hears of each record has not heard of these
 		r.commitMu.Lock()
 		defer r.commitMu.Unlock()
-		// Letters that are on their way are given up, so their records must be read again.
-		if offsets := r.ledger.Take(); r.parts.Load().DLQ.idle() {
-			r.Reached.leave(offsets)
+		offsets := r.ledger.Take()
+		if !r.parts.Load().DLQ.idle() { // letters on their way are given up, so their records are read again
+			for i := range offsets {
+				offsets[i] = PartitionOffset{Partition: offsets[i].Partition}
+			}
 		}
+		r.Reached.leave(offsets)
 		return
 	}
 	if !abandoned {

@@ -66,7 +66,8 @@ func (r *Reached) set(key string, p *reached) {
 	r.m[key] = p
 }
 
-// leave remembers offsets that are acknowledged and can't be stored any more.
+// leave remembers offsets that are acknowledged and can't be stored any more. With a null one
+// the next task begins at the stored offset.
 func (r *Reached) leave(offsets []PartitionOffset) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
