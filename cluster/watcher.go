@@ -122,31 +122,6 @@ func (l ConnectorLag) Total() (records *int64, seconds *float64) {
 	return sum.Records, sum.Seconds
 }
 
-// Explanation says in plain words why a connector does not move, or that it does.
-type Explanation struct {
-	Name    string `json:"name"`
-	Type    string `json:"type"`
-	State   string `json:"state"` // of the worst: FAILED, RESTARTING, UNASSIGNED, STALLED, WAITING, STOPPED, PAUSED, RUNNING
-	Summary string `json:"summary"`
-	// Reasons are what holds it up, the worst first; none when nothing does.
-	Reasons []Reason `json:"reasons"`
-	// Silent are nodes that were asked for their tasks and have not answered.
-	Silent []string `json:"silent_nodes"`
-}
-
-// Reason is one thing that holds a connector up.
-type Reason struct {
-	State  string         `json:"state"`
-	Task   *int           `json:"task"` // nil: the connector itself
-	Worker string         `json:"worker_id,omitempty"`
-	Since  *time.Time     `json:"since"`
-	What   string         `json:"what"`
-	Of     *FailureReport `json:"failure"`
-	NextAt *time.Time     `json:"next_at"` // when it is tried again
-	Next   string         `json:"next"`
-	Do     string         `json:"do"` // what to change
-}
-
 // Event is something that has happened to a connector.
 type Event = store.Event
 

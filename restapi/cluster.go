@@ -29,6 +29,8 @@ type ClusterView struct {
 	Nodes       []NodeView `json:"nodes"`
 	Unreachable []string   `json:"unreachable"`
 	Moves       []MoveView `json:"moves"`
+	// BrokenLinks are the pairs of nodes between which REST requests fail.
+	BrokenLinks []cluster.BrokenLink `json:"unreachable_nodes"`
 	// Standstill is set while the responding node has no lease.
 	Standstill *cluster.Standstill `json:"standstill,omitempty"`
 	// Units is absent with units=false. The server leaves it nil and streams the units after the other members.

@@ -105,6 +105,8 @@ type ExpandedConnector struct {
 	Info    ConnectorInfo    `json:"info,omitzero"`
 	Metrics ConnectorMetrics `json:"metrics,omitzero"`
 	Status  ConnectorStatus  `json:"status,omitzero"`
+
+	Health *cluster.Explanation `json:"health,omitempty"`
 }
 
 func (a *herderAPI) list(w http.ResponseWriter, r *request) {
