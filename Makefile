@@ -186,7 +186,7 @@ fmt:
 docs:
 	TROUPE_WRITE_DOCS=1 $(GO) test -run 'TestDocs|TestRESTDocs' ./...
 
-# The pictures of docs/page.md, and the page's speed with 1,000 connectors. Needs Chromium.
+# The pictures of docs/web-ui.md, and the page's speed with 1,000 connectors. Needs Chromium.
 pictures: build
 	TROUPE_WRITE_DOCS=1 $(PROOF) -v -run '^TestPage(Many)?$$' ./cmd/e2e/page
 

@@ -42,7 +42,7 @@ func inspect(t *testing.T, b *browsertest.Browser, picture string) {
 			t.Errorf("axe, in %s: %s", scheme, strings.Join(found, "\n"))
 		}
 		if picture != "" && os.Getenv("TROUPE_WRITE_DOCS") != "" {
-			if err := os.WriteFile("docs/page/"+picture+"-"+scheme+".png", b.Picture(), 0o644); err != nil {
+			if err := os.WriteFile("docs/web-ui/"+picture+"-"+scheme+".png", b.Picture(), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -351,11 +351,11 @@ func TestDocsUnit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile("docs/operations.md")
+	page, err := os.ReadFile("docs/install.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(page), "```ini\n"+string(unit)+"```\n") {
-		t.Error("docs/operations.md does not show examples/systemd/troupe.service as it is")
+		t.Error("docs/install.md does not show examples/systemd/troupe.service as it is")
 	}
 }
