@@ -67,19 +67,19 @@ func (e *Entry) defaultText() string {
 
 const docsHead = `# Kafka client properties
 
-Settings for Kafka clients are written as for Kafka Connect and with the names of Kafka's Java clients. A client's
-properties are put together in three layers, later ones win:
+Configure Kafka clients as in Kafka Connect, with the property names of Kafka's Java clients. A client's
+properties are merged from three layers, and later layers take precedence:
 
 1. built-in values,
 2. the worker's settings with the prefix ` + "`producer.`, `consumer.` or `admin.`" + `,
-3. the connector's overrides, ` + "`producer.override.`, `consumer.override.` or `admin.override.`" + `, as far as
-   ` + "`connector.client.config.override.policy`" + ` (All, None, Principal or Allowlist) lets them.
+3. the connector's overrides, ` + "`producer.override.`, `consumer.override.` or `admin.override.`" + `, subject to
+   ` + "`connector.client.config.override.policy`" + ` (All, None, Principal or Allowlist).
 
 Connectors' producers and consumers inherit only ` + "`bootstrap.servers`" + ` from the worker's settings without prefix; the
 worker's own clients and connectors' admin clients use them all. A worker that needs SASL or TLS therefore repeats the
-security settings with the prefixes, as with Kafka Connect. Of the properties of producers and consumers alone, the worker's own
+security settings with the prefixes, as with Kafka Connect. Of the producer-only and consumer-only properties, the worker's own
 clients use ` + "`max.request.size`, `compression.*`, `fetch.max.bytes`, `max.partition.fetch.bytes`, `client.rack` and `check.crcs`" + `:
-how safely they write and from where they read is settled.
+their durability settings and start offsets are fixed.
 
 | Client | Built-in values |
 |---|---|
@@ -88,34 +88,34 @@ how safely they write and from where they read is settled.
 | source offsets consumer | ` + "`enable.auto.commit=false`, `auto.offset.reset=earliest`, `isolation.level=read_committed`" + `; no group |
 | admin | ` + "`client.id=connector-adminclient-<task>`" + ` |
 
-What becomes of a property is one of these:
+Troupe treats each property in one of four ways:
 
-* **mapped**: it does what it does in Kafka's client, with the differences that its line names.
+* **mapped**: it works as in Kafka's client, with the differences noted in its row.
 * **used by the worker**: the worker acts on it, not the client.
-* **no effect**: it is accepted, changes nothing, and the log says so once.
-* **refused unless default**: another value stops the start (worker) or fails the connector, because ignoring it would
+* **no effect**: it is accepted, ignored and logged once.
+* **refused unless default**: another value prevents worker startup or fails the connector, because ignoring it would
   be wrong or unsafe.
 
-A name that is in no table is accepted, changes nothing, and the log says so once. A value that Kafka's client would
-refuse is refused with Kafka's message. Values that are passwords never appear in messages.
+An unknown property is accepted, ignored and logged once. A value that Kafka's client would
+reject is rejected with Kafka's message. Passwords never appear in messages.
 `
 
-const docsTLS = `The files are read when a client is made, and when overrides that concern TLS are validated, on the node that is
-asked. A JKS or PKCS12 file must have its password; a PEM file must not have one,
-only its key may. PEM texts may stand in one line. The same settings serve TLS listeners, there with
+const docsTLS = `Keystores and truststores are read when a client is created, and when TLS overrides are validated, on the node that
+receives the request. A JKS or PKCS12 file needs its password. A PEM file must not have one, but its key may.
+Inline PEM text can be on a single line. The same settings apply to TLS listeners, together with
 ` + "`ssl.client.auth`" + ` (none, requested, required).
 
-Some servers that Java's clients accept are refused. The error then says what to do:
+Some servers that Java's clients accept are rejected. The error suggests the fix:
 
-| The server | Way out |
+| The server | Fix |
 |---|---|
-| has a certificate with its name only as common name (CN) | get a certificate with a ` + "`subjectAltName`" + `; or set ` + "`ssl.endpoint.identification.algorithm=`" + `, which leaves names unchecked |
-| has a certificate that an authority of your own has signed with SHA-1 | get one that is signed with SHA-256; or put the server's own certificate into the trust store |
-| has a certificate of an authority whose own lacks ` + "`CA:TRUE`" + ` or ` + "`keyCertSign`" + `, as keytool makes them without ` + "`-ext bc`" + ` | make the authority's certificate again; or put the server's own certificate into the trust store |
+| has a certificate with its name only as common name (CN) | get a certificate with a ` + "`subjectAltName`" + `; or set ` + "`ssl.endpoint.identification.algorithm=`" + `, which disables host name verification |
+| has a certificate that your own CA signed with SHA-1 | get one that is signed with SHA-256; or put the server's own certificate into the trust store |
+| has a certificate from a CA whose certificate lacks ` + "`CA:TRUE`" + ` or ` + "`keyCertSign`" + `, as keytool creates them without ` + "`-ext bc`" + ` | reissue the CA certificate; or put the server's own certificate into the trust store |
 | has a certificate with a negative serial number | get another; or start Troupe with the environment variable ` + "`GODEBUG=x509negativeserial=1`" + ` |
-| knows only cipher suites without forward secrecy, which exchange keys by RSA | let it use ECDHE; or name its suites, such as ` + "`ssl.cipher.suites=TLS_RSA_WITH_AES_256_GCM_SHA384`" + ` |
+| supports only cipher suites without forward secrecy, which exchange keys by RSA | enable ECDHE on the server; or list its suites, such as ` + "`ssl.cipher.suites=TLS_RSA_WITH_AES_256_GCM_SHA384`" + ` |
 
-A schema registry's settings have the prefix ` + "`schema.registry.`" + `. For databases, whose errors don't say it, the parameters of the URL do the same.`
+A schema registry's settings have the prefix ` + "`schema.registry.`" + `. For databases, use the URL's TLS parameters; their errors don't suggest the fix.`
 
 const docsSASL = `Mechanisms and what they need in ` + "`sasl.jaas.config`" + `:
 
@@ -123,13 +123,13 @@ const docsSASL = `Mechanisms and what they need in ` + "`sasl.jaas.config`" + `:
 |---|---|---|
 | PLAIN | ` + "`" + plainModule + "`" + ` | ` + "`username`, `password`" + ` |
 | SCRAM-SHA-256, SCRAM-SHA-512 | ` + "`" + scramModule + "`" + ` | ` + "`username`, `password`, `tokenauth`" + ` |
-| OAUTHBEARER | ` + "`" + oauthModule + "`" + ` | ` + "`clientId`, `clientSecret`, `scope`, `extension_<name>`, `ssl.*` for the token endpoint" + `; without an endpoint ` + "`unsecuredLoginStringClaim_sub`" + ` and its like make an unsecured token for development |
-| AWS_MSK_IAM | ` + "`" + iamModule + "`" + ` | ` + "`awsProfileName`" + `; roles to be assumed are refused |
+| OAUTHBEARER | ` + "`" + oauthModule + "`" + ` | ` + "`clientId`, `clientSecret`, `scope`, `extension_<name>`, `ssl.*` for the token endpoint" + `; without an endpoint ` + "`unsecuredLoginStringClaim_sub`" + ` and similar options create an unsecured token for development |
+| AWS_MSK_IAM | ` + "`" + iamModule + "`" + ` | ` + "`awsProfileName`" + `; assuming a role is not supported |
 | GSSAPI | ` + "`" + kerberosModule + "`" + ` | ` + "`useKeyTab=true`, `keyTab`, `principal`, `serviceName`" + `; ticket caches are refused |
 
 AWS credentials come, in this order, from ` + "`AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`" + `; the shared
 credentials and config files (` + "`AWS_PROFILE`, `AWS_SHARED_CREDENTIALS_FILE`, `AWS_CONFIG_FILE`" + `; keys only, no roles, no single
-sign-on); the container's service (` + "`AWS_CONTAINER_CREDENTIALS_RELATIVE_URI` or `_FULL_URI`" + `); the instance's service, version
+sign-on); the container credentials endpoint (` + "`AWS_CONTAINER_CREDENTIALS_RELATIVE_URI` or `_FULL_URI`" + `); the instance metadata service, version
 2. The region is read from the broker's name, else from ` + "`AWS_REGION` or `AWS_DEFAULT_REGION`" + `. Kerberos reads
 ` + "`-Djava.security.krb5.conf`, else `KRB5_CONFIG`, else `/etc/krb5.conf`" + `.
 
@@ -147,5 +147,5 @@ const docsHandlers = "### OAuth callback handlers\n\n" +
 	"Credentials of users and of external accounts are refused |\n\n" +
 	"### SASL properties"
 
-const docsProducer = `The producer writes a topic's partitions as Kafka's does: a partition in the record wins, then murmur2 of the key,
-then the same partition for some bytes. Topics are created as the brokers allow.`
+const docsProducer = `The producer chooses partitions as Kafka's does: the record's explicit partition, else the murmur2 hash of the key,
+else sticky partitioning. Topics are created automatically if the brokers allow it.`

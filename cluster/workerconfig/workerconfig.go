@@ -23,37 +23,50 @@ const (
 // troupeKeys are our own settings.
 var troupeKeys = []configdef.Key{
 	{Name: "task.restart.policy", Type: configdef.String, Default: "restart", Importance: configdef.Medium, Group: "Troupe", Order: 1,
-		Doc: "restart: a task or connector that crashed is started again after a back-off; one whose outside system does not answer is tried again until it does. never: it stays FAILED, as in Kafka Connect.", Validator: configdef.OneOf("restart", "never")},
+		Doc: "restart: a crashed task or connector is restarted after a backoff, and is retried for as long as " +
+			"its external system is unavailable. never: it stays FAILED, as in Kafka Connect.",
+		Validator: configdef.OneOf("restart", "never")},
 	{Name: "task.restart.max", Type: configdef.Int, Default: "5", Importance: configdef.Low, Group: "Troupe", Order: 2,
-		Doc: "Crashes within task.restart.window.ms after which a task is FAILED instead of started again.", Validator: configdef.AtLeast(0)},
+		Doc:       "Crashes within task.restart.window.ms after which a task is FAILED instead of restarted.",
+		Validator: configdef.AtLeast(0)},
 	{Name: "task.restart.window.ms", Type: configdef.Long, Default: "600000", Importance: configdef.Low, Group: "Troupe", Order: 3,
-		Doc: "The time in which crashes are counted.", Validator: configdef.AtLeast(1)},
+		Doc: "The time window in which crashes are counted.", Validator: configdef.AtLeast(1)},
 	{Name: "plugin.call.timeout.ms", Type: configdef.Long, Default: "300000", Importance: configdef.Low, Group: "Troupe", Order: 4,
 		Doc: "How long a plugin's start, taskConfigs, open, close, flush and preCommit may take before the call is abandoned and the task counted as crashed.", Validator: configdef.AtLeast(1)},
 	{Name: "task.buffer.bytes", Type: configdef.Long, Default: "16777216", Importance: configdef.Medium, Group: "Troupe", Order: 5,
-		Doc: "Memory for the records that one task has in flight; polling and consuming wait while it is used up.", Validator: configdef.AtLeast(65536)},
+		Doc:       "Memory for the records that one task has in flight; polling and consuming pause while it is full.",
+		Validator: configdef.AtLeast(65536)},
 	{Name: "rest.basic.auth.credentials.file", Type: configdef.String, Default: nil, Importance: configdef.Medium, Group: "Troupe", Order: 6,
-		Doc: "User names and passwords for the basic authentication extension, a line user=password each. Without it the file is taken from the JAAS configuration that KAFKA_OPTS names with -Djava.security.auth.login.config."},
+		Doc: "User names and passwords for the basic authentication extension, one user=password per line. " +
+			"Without it the file is taken from the JAAS configuration that KAFKA_OPTS names with " +
+			"-Djava.security.auth.login.config."},
 	{Name: "rest.metrics.enable", Type: configdef.Boolean, Default: "true", Importance: configdef.Low, Group: "Troupe", Order: 7,
 		Doc: "Serve /metrics in Prometheus format on the REST listeners."},
 	{Name: "plugin.host.java", Type: configdef.String, Default: nil, Importance: configdef.Medium, Group: "Troupe", Order: 8,
-		Doc: "The java command that runs plugins from plugin.path. The default is that of JAVA_HOME, else the one on PATH. Not subject to config providers, as all plugin.host settings."},
+		Doc: "The java command that runs plugins from plugin.path. The default is that of JAVA_HOME, else the " +
+			"one on PATH. Not subject to config providers, like all plugin.host settings."},
 	{Name: "plugin.host.libs", Type: configdef.String, Default: nil, Importance: configdef.Medium, Group: "Troupe", Order: 9,
-		Doc: "The folder with Kafka's jars, which plugins need. The default is the first of lib/java beside the program, $KAFKA_HOME/libs, /opt/kafka/libs and /usr/share/java/kafka that has them."},
+		Doc: "The folder with Kafka's jars, which plugins need. The default is the first of lib/java next to " +
+			"the executable, $KAFKA_HOME/libs, /opt/kafka/libs and /usr/share/java/kafka that has them."},
 	{Name: "plugin.host.isolation", Type: configdef.String, Default: "plugin", Importance: configdef.Medium, Group: "Troupe", Order: 10,
-		Doc: "Which plugins share a JVM: plugin for the connectors of one folder or jar, connector for none, node for all. A connector can have a value of its own.", Validator: configdef.OneOf("plugin", "connector", "node")},
+		Doc: "Which plugins share a JVM: plugin for the connectors of one folder or jar, connector for none, " +
+			"node for all. A connector can override it.", Validator: configdef.OneOf("plugin", "connector", "node")},
 	{Name: "plugin.host.memory", Type: configdef.String, Default: "2g", Importance: configdef.Medium, Group: "Troupe", Order: 11,
-		Doc: "The largest heap of a JVM, as java takes it after -Xmx; it is allocated as needed. If this is not set, a limit in KAFKA_HEAP_OPTS applies. A connector can have a value of its own."},
+		Doc: "The maximum heap of a JVM, in the format of -Xmx; it is allocated as needed. If this is not set, " +
+			"a limit in KAFKA_HEAP_OPTS applies. A connector can override it."},
 	{Name: "plugin.host.options", Type: configdef.String, Default: "", Importance: configdef.Low, Group: "Troupe", Order: 12,
-		Doc: "More options for java, separated by blanks."},
+		Doc: "Additional JVM options, separated by spaces."},
 	{Name: "plugin.host.idle.ms", Type: configdef.Long, Default: "60000", Importance: configdef.Low, Group: "Troupe", Order: 13,
-		Doc: "How long a JVM is kept that no connector uses any more.", Validator: configdef.AtLeast(1)},
+		Doc: "How long a JVM keeps running after its last connector stops.", Validator: configdef.AtLeast(1)},
 	{Name: "task.stall.timeout.ms", Type: configdef.Long, Default: "60000", Importance: configdef.Low, Group: "Troupe", Order: 14,
-		Doc: "How long records may be in flight in a task without any of them getting done before the task is shown as stalled; 0: never.", Validator: configdef.AtLeast(0)},
+		Doc: "How long a task may have records in flight without progress before it is reported as stalled; 0 " +
+			"disables the check.", Validator: configdef.AtLeast(0)},
 	{Name: "node.buffer.bytes", Type: configdef.Long, Default: nil, Importance: configdef.Medium, Group: "Troupe", Order: 15,
-		Doc: "Memory for the records that all tasks of this node have in flight together. The more of it is in use, the less each task may take of its task.buffer.bytes. The default is an eighth of what the machine or container has.", Validator: configdef.NullOr(configdef.AtLeast(65536))},
+		Doc: "Memory for the in-flight records of all tasks on this node. As it fills, each task may use less " +
+			"of its task.buffer.bytes. The default is an eighth of the machine's or container's memory.",
+		Validator: configdef.NullOr(configdef.AtLeast(65536))},
 	{Name: "rest.ui.enable", Type: configdef.Boolean, Default: "false", Importance: configdef.Medium, Group: "Troupe", Order: 16,
-		Doc: "Whether the REST listeners serve Troupe's page under /ui/."},
+		Doc: "Whether the REST listeners serve the web UI at /ui/."},
 	{Name: connectors.PreferSetting, Type: configdef.String, Default: nil, Importance: configdef.Low, Group: "Troupe", Order: 17,
 		Doc:       "native runs Troupe's own classes even where an installed jar of the same class would run by default. A connector can set it too.",
 		Validator: configdef.NullOr(configdef.OneOfAnyCase("native"))},
@@ -81,31 +94,35 @@ func Def(m Mode) *configdef.Def {
 
 // withoutEffect are known settings that change nothing here, with the reason.
 var withoutEffect = map[string]string{
-	"scheduled.rebalance.max.delay.ms": "a lost worker's work moves at once",
-	"rebalance.timeout.ms":             "a rebalance stops nobody's tasks",
+	"scheduled.rebalance.max.delay.ms": "a lost worker's work is reassigned immediately",
+	"rebalance.timeout.ms":             "a rebalance does not stop tasks",
 	"connect.protocol":                 "there is one protocol",
 	"worker.sync.timeout.ms":           "a worker that lags catches up without leaving the group",
 	"worker.unsync.backoff.ms":         "a worker that lags catches up without leaving the group",
 	"metric.reporters":                 "metrics are at /metrics",
-	"metrics.num.samples":              "totals and sums are exported; the backend makes the windows",
-	"metrics.sample.window.ms":         "totals and sums are exported; the backend makes the windows",
+	"metrics.num.samples":              "totals and sums are exported; the monitoring system computes windows",
+	"metrics.sample.window.ms":         "totals and sums are exported; the monitoring system computes windows",
 	"metrics.recording.level":          "all metrics are recorded",
-	"send.buffer.bytes":                "the system sizes the buffers",
-	"receive.buffer.bytes":             "the system sizes the buffers",
+	"send.buffer.bytes":                "the operating system sizes the buffers",
+	"receive.buffer.bytes":             "the operating system sizes the buffers",
 
 	"inter.worker.key.generation.algorithm": "workers sign their requests to each other with keys of 256 random bits, which fit every MAC",
 	"inter.worker.key.size":                 "workers sign their requests to each other with keys of 256 random bits, which fit every MAC",
 
-	"key.converter.plugin.version":    "there is one version of each converter",
-	"value.converter.plugin.version":  "there is one version of each converter",
-	"header.converter.plugin.version": "there is one version of each converter",
+	"key.converter.plugin.version": "the version is selected per connector, so set it in the connector's " +
+		"configuration",
+	"value.converter.plugin.version": "the version is selected per connector, so set it in the connector's " +
+		"configuration",
+	"header.converter.plugin.version": "the version is selected per connector, so set it in the connector's " +
+		"configuration",
 
-	"reconnect.backoff.ms":                     "connecting again is paced by retry.backoff.ms",
-	"reconnect.backoff.max.ms":                 "connecting again is paced by retry.backoff.max.ms",
-	"socket.connection.setup.timeout.max.ms":   "the time for a connection does not grow with failures",
-	"metadata.cluster.check.enable":            "the clients don't tell brokers which cluster they mean to reach",
-	"bootstrap.resolve.timeout.ms":             "host names are resolved for each connection",
-	"metadata.recovery.strategy":               "the clients always return to bootstrap.servers when no other broker answers",
+	"reconnect.backoff.ms":                   "reconnects use retry.backoff.ms",
+	"reconnect.backoff.max.ms":               "reconnects use retry.backoff.max.ms",
+	"socket.connection.setup.timeout.max.ms": "the connection timeout does not grow after failures",
+	"metadata.cluster.check.enable":          "the clients don't send a cluster ID to brokers",
+	"bootstrap.resolve.timeout.ms":           "host names are resolved for each connection",
+	"metadata.recovery.strategy": "the clients always return to bootstrap.servers when no other " +
+		"broker responds",
 	"metadata.recovery.rebootstrap.trigger.ms": "the clients return to bootstrap.servers without waiting",
 }
 

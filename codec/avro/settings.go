@@ -27,9 +27,10 @@ func Def() *configdef.Def {
 		Define(configdef.Key{Name: SumTypesSetting, Type: configdef.Boolean, Default: false, Importance: configdef.Medium,
 			Doc: "Mark enums and unions by the parameters that the converters of all formats share, and number the fields of a union's struct."}).
 		Define(configdef.Key{Name: ScrubSetting, Type: configdef.Boolean, Default: false, Importance: configdef.Medium,
-			Doc: "Put underscores for what Avro does not allow in names, and an x before a leading digit. Without it such names are an error."}).
+			Doc: "Replace characters that Avro does not allow in names with underscores, and put an x before a " +
+				"leading digit. If false, such names are an error."}).
 		Define(configdef.Key{Name: IgnoreDefaultsSetting, Type: configdef.Boolean, Default: false, Importance: configdef.Medium,
-			Doc: "Write null for a null in a field that has a default, not the default."}).
+			Doc: "Write null instead of the default for a null field that has a default."}).
 		Define(configdef.Key{Name: MetadataSetting, Type: configdef.Boolean, Default: true, Importance: configdef.Low,
 			Doc: "Keep names, versions, documentation, parameters, defaults and int8 and int16 of Connect schemas as properties (connect.…) of Avro schemas."}).
 		Define(configdef.Key{Name: DiscardDocsSetting, Type: configdef.Boolean, Default: false, Importance: configdef.Low,
@@ -39,7 +40,7 @@ func Def() *configdef.Def {
 		Define(configdef.Key{Name: FlattenSetting, Type: configdef.Boolean, Default: true, Importance: configdef.Low,
 			Doc: "Read a union of one type as that type."}).
 		Define(configdef.Key{Name: CacheSizeSetting, Type: configdef.Int, Default: 1000, Importance: configdef.Low,
-			Doc: "How many schemas the converter remembers with their plans, in each direction."})
+			Doc: "How many schemas the converter caches in each direction."})
 }
 
 func optionsOf(v *configdef.Values) options {

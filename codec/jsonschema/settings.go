@@ -26,19 +26,22 @@ func Def() *configdef.Def {
 	d := registry.Def()
 	for _, k := range []configdef.Key{
 		{Name: GeneralizedSetting, Type: configdef.Boolean, Default: false, Importance: configdef.Medium,
-			Doc: "Give enums and unions the form that they have in all formats, instead of that of JSON Schema alone."},
+			Doc: "Represent enums and unions in the form shared by all formats, instead of the form specific " +
+				"to JSON Schema."},
 		{Name: IgnoreDefaultSetting, Type: configdef.Boolean, Default: false, Importance: configdef.Medium,
 			Doc: "Write null for a field that is null although it has a default. Otherwise the default is written."},
 		{Name: CacheSizeSetting, Type: configdef.Int, Default: 1000, Importance: configdef.Low,
-			Doc: "How many schemas the converter remembers, of those that were written and of those that were read."},
+			Doc: "How many schemas the converter caches in each direction."},
 		{Name: AdditionalSetting, Type: configdef.Boolean, Default: true, Importance: configdef.Medium,
-			Doc: "Whether the schemas of structs allow further properties. With false they say `additionalProperties: false`."},
+			Doc: "Whether the schemas of structs allow additional properties. With false they have " +
+				"`additionalProperties: false`."},
 		{Name: NonRequiredSetting, Type: configdef.Boolean, Default: false, Importance: configdef.Medium,
-			Doc: "Make a field optional whose property is not in the schema's list `required`."},
+			Doc: "Make a field optional if its property is not in the schema's `required` list."},
 		{Name: DecimalSetting, Type: configdef.String, Default: "BASE64", Validator: configdef.OneOfAnyCase("BASE64", "NUMERIC"), Importance: configdef.Low,
-			Doc: "How decimals are written: BASE64, their bytes, or NUMERIC, a JSON number. Both are read. In any case of letters."},
+			Doc: "How decimals are written: BASE64 (bytes) or NUMERIC (a JSON number). Both forms are read. " +
+				"Case-insensitive."},
 		{Name: SingletonSetting, Type: configdef.Boolean, Default: true, Importance: configdef.Low,
-			Doc: "Take a union with a single branch for that branch."},
+			Doc: "Read a union with a single branch as that branch."},
 		{Name: PreserveSetting, Type: configdef.Boolean, Default: false, Importance: configdef.Medium,
 			Doc: "Keeping properties that the schema doesn't name is not supported: only false is valid.",
 			Validator: configdef.Lambda(func(name string, value any) error {
@@ -48,7 +51,7 @@ func Def() *configdef.Def {
 				return nil
 			}, "false")},
 		{Name: FailInvalidSetting, Type: configdef.Boolean, Default: false, Importance: configdef.Medium,
-			Doc: "Check each record against its schema, when it is written and when it is read; one that does not match is an error."},
+			Doc: "Validate each record against its schema on write and on read; a mismatch is an error."},
 		{Name: IndentSetting, Type: configdef.Boolean, Default: false, Importance: configdef.Low,
 			Doc: "Write each member of an object on a line of its own, indented."},
 	} {

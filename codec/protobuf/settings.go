@@ -30,20 +30,26 @@ func Def() *configdef.Def {
 	boolean := func(name string, def bool, imp configdef.Importance, doc string) {
 		d.Define(configdef.Key{Name: name, Type: configdef.Boolean, Default: def, Importance: imp, Doc: doc})
 	}
-	boolean(GeneralizedSetting, false, configdef.Medium, "Give enums and unions the form that they have in all formats, instead of that of Protobuf alone.")
+	boolean(GeneralizedSetting, false, configdef.Medium, "Represent enums and unions in the form shared by all "+
+		"formats, instead of the form specific to Protobuf.")
 	boolean(IgnoreDefaultSetting, false, configdef.Medium, "Write nothing for a field that is null although it has a default. Otherwise the default is written.")
 	d.Define(configdef.Key{Name: CacheSizeSetting, Type: configdef.Int, Default: 1000, Importance: configdef.Low,
-		Doc: "How many schemas the converter remembers, of those that were written and of those that were read."})
+		Doc: "How many schemas the converter caches in each direction."})
 	boolean(EnhancedSetting, false, configdef.Medium, "Give the schemas of messages, enums and oneofs that are read their full names, with the package.")
-	boolean(ScrubSetting, false, configdef.Medium, "Replace what cannot be in a Protobuf name, in the names of schemas and fields that are written, by underscores.")
+	boolean(ScrubSetting, false, configdef.Medium, "When writing, replace characters that Protobuf does not "+
+		"allow in schema and field names with underscores.")
 	boolean(IntEnumsSetting, false, configdef.Medium, "Read enums as numbers instead of as the names of their values.")
 	boolean(OptionalSetting, false, configdef.Medium, "Write optional fields with the label `optional`, and read fields without it as required.")
-	boolean(Proto2Setting, true, configdef.Medium, "Whether `optional` in proto2 means that a field that isn't there is null. With false it has its default.")
+	boolean(Proto2Setting, true, configdef.Medium, "Whether a missing `optional` field in proto2 is read as "+
+		"null. If false, it gets its default.")
 	boolean(WrapperSetting, false, configdef.Medium, "Write optional scalars as the wrapper messages of google.protobuf, and read these as optional scalars.")
 	boolean(RawWrapperSetting, true, configdef.Medium, "Read a record that is a wrapper message as the scalar that it holds.")
-	boolean(StructNullsSetting, false, configdef.Medium, "Read a message that isn't there as a struct of defaults instead of as null.")
-	boolean(UnionIndexSetting, true, configdef.Low, "Put an underscore and the oneof's index behind the names of the fields that stand for oneofs.")
-	boolean(FlattenSetting, false, configdef.Low, "Read the members of a oneof as fields of the struct around it instead of as a struct of their own.")
+	boolean(StructNullsSetting, false, configdef.Medium, "Read a missing message as a struct of defaults "+
+		"instead of as null.")
+	boolean(UnionIndexSetting, true, configdef.Low, "Append an underscore and the oneof's index to the names "+
+		"of fields that represent oneofs.")
+	boolean(FlattenSetting, false, configdef.Low, "Read the members of a oneof as fields of the enclosing "+
+		"struct instead of as a separate struct.")
 	return d
 }
 

@@ -18,10 +18,13 @@ func ThrottleDef() *configdef.Def {
 	return configdef.New(
 		configdef.Key{Name: ThrottleRecords, Type: configdef.Long, Importance: configdef.Low, Validator: configdef.NullOr(configdef.AtLeast(1)),
 			Group: "Troupe", Order: 1, Width: configdef.WidthShort, DisplayName: "Records per second",
-			Doc: "The most records that the connector reads in a second, over all its tasks, each of which has an equal part. A change takes effect without a restart. By default there is no limit."},
+			Doc: "The maximum number of records per second that the connector reads, divided equally among its " +
+				"tasks. A change takes effect without a restart. By default there is no limit."},
 		configdef.Key{Name: ThrottleBytes, Type: configdef.Long, Importance: configdef.Low, Validator: configdef.NullOr(configdef.AtLeast(1)),
 			Group: "Troupe", Order: 2, Width: configdef.WidthShort, DisplayName: "Bytes per second",
-			Doc: "The most bytes of keys and values that the connector reads in a second, over all its tasks, each of which has an equal part. A change takes effect without a restart. By default there is no limit."},
+			Doc: "The maximum number of key and value bytes per second that the connector reads, divided " +
+				"equally among its tasks. A change takes effect without a restart. By default there is no " +
+				"limit."},
 	)
 }
 

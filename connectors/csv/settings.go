@@ -43,7 +43,7 @@ func sharedKeys() []configdef.Key {
 			Doc: "Whether the first row of a file holds the names of its columns."},
 		{Name: columnsKey, Type: configdef.String, Importance: configdef.Medium, Validator: typed.AreColumns,
 			Doc: "The columns as name:type, separated by commas. Types: " + typed.Types +
-				". The source takes a form of dates and times with the type, such as born:date(dd/MM/yyyy)."},
+				". In the source, a date or time type can have a format, such as born:date(dd/MM/yyyy)."},
 	}
 }
 
@@ -51,18 +51,21 @@ func sharedKeys() []configdef.Key {
 func sourceDef() *configdef.Def {
 	return rowfile.Def("*.csv", slices.Concat(sharedKeys(), []configdef.Key{
 		{Name: columnsByKey, Type: configdef.String, Default: byTitle, Importance: configdef.Low, Validator: configdef.OneOf(byTitle, byPosition),
-			Doc: "How the setting columns names those of a file with a header: by title, for the types of some of them, or by position, all of them in their order, whatever their titles are."},
+			Doc: "How columns is matched to a file's header. title: it sets the types of some columns by " +
+				"title. position: it names all columns in order, regardless of their titles."},
 		{Name: skipLinesKey, Type: configdef.Int, Default: 0, Importance: configdef.Low, Validator: configdef.AtLeast(0),
-			Doc: "How many lines at the start of a file to leave out, such as titles above the header."},
+			Doc: "How many lines to skip at the start of a file, such as titles above the header."},
 		{Name: commentKey, Type: configdef.String, Importance: configdef.Low,
-			Doc: "What lines begin with that are to be left out, such as #."},
+			Doc: "The prefix of comment lines, such as #. These lines are skipped."},
 		{Name: trimKey, Type: configdef.Boolean, Importance: configdef.Low,
-			Doc: "Whether to leave out the blanks around fields and titles. Those in quotes stay. " +
-				"Not set: those around titles, and those around fields if the header has a blank behind each delimiter."},
+			Doc: "Whether to trim spaces around fields and titles. Spaces inside quotes are kept. If not set, " +
+				"titles are trimmed, and fields are trimmed if the header has a space after each delimiter."},
 		{Name: emptyRowsKey, Type: configdef.String, Default: skipEmpty, Importance: configdef.Low, Validator: configdef.OneOf(skipEmpty, keepEmpty),
-			Doc: "What to do about rows whose fields are all empty, which spreadsheets write below a table: leave them out, or make records of nulls."},
+			Doc: "What to do with rows whose fields are all empty, which spreadsheets write below a table: " +
+				"skip them, or keep them as records of nulls."},
 		{Name: escapeKey, Type: configdef.String, Default: "", Importance: configdef.Low, Validator: character(true),
-			Doc: `The character before a quote that belongs to a quoted field, such as \. Such a quote may always be doubled.`},
+			Doc: "The character that escapes a quote inside a quoted field, such as \\. A doubled quote is " +
+				"always accepted."},
 	}, typed.Keys())...)
 }
 

@@ -11,8 +11,9 @@ import (
 func sourceDef() *configdef.Def {
 	encoding := rowfile.EncodingKey(nil)
 	encoding.Group, encoding.Order, encoding.Importance = "Troupe", 1, configdef.Low
-	encoding.Doc = "What the file is written in, by Java's name for the charset, such as windows-1252 or UTF-16LE. A byte order mark at its start goes before this setting, and is no part of the first line. " +
-		"If this is not set, lines are taken for UTF-8 as they are"
+	encoding.Doc = "The file's encoding, as a Java charset name such as windows-1252 or UTF-16LE. A byte order " +
+		"mark overrides this setting and is removed from the first line. If not set, lines are read as " +
+		"UTF-8, unchanged"
 	return configdef.New(
 		configdef.Key{Name: fileKey, Type: configdef.String, Importance: configdef.High,
 			Doc: "Source filename. If not specified, the standard input will be used"},

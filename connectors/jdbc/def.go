@@ -102,7 +102,7 @@ func exactly(values []string) configdef.Validator {
 func zoneSetting() setting {
 	return setting{Key: configdef.Key{Name: zoneKey, Type: configdef.String, Default: "UTC", Importance: configdef.Medium, Width: configdef.WidthMedium,
 		DisplayName: "DB time zone", Validator: aiven.zones(),
-		Doc: "The time zone in which the database keeps dates and times that have none of their own."},
+		Doc: "The time zone of dates and times that the database stores without a zone."},
 		confluent: func(k *configdef.Key) { k.Validator = confluent.zones() }}
 }
 
@@ -121,28 +121,30 @@ func (v vendor) zones() configdef.Validator {
 func dialectSetting() configdef.Key {
 	return configdef.Key{Name: dialectKey, Type: configdef.String, Default: "", Importance: configdef.Low, Width: configdef.WidthMedium,
 		DisplayName: "Database Dialect", Validator: exactly(dialects), Recommender: dialects,
-		Doc: "The SQL that the database speaks. Empty: what the URL says."}
+		Doc: "The SQL dialect. Empty: determined from the URL."}
 }
 
 func quoteSetting() setting {
 	return setting{Key: configdef.Key{Name: aivenQuoteKey, Type: configdef.Boolean, Default: true, Importance: configdef.Low, Width: configdef.WidthShort,
-		DisplayName: "Quote SQL Identifiers", Doc: "Whether the names of tables and columns stand in quotes in statements."}, of: aiven}
+		DisplayName: "Quote SQL Identifiers", Doc: "Whether table and column names are quoted in statements."}, of: aiven}
 }
 
 func confluentQuoteSetting() setting {
 	return setting{Key: configdef.Key{Name: confluentQuoteKey, Type: configdef.String, Default: "always", Importance: configdef.Medium, Width: configdef.WidthMedium,
 		DisplayName: "Quote Identifiers", Validator: enum{"always", "never"}, Recommender: proposal{"always", "never"},
-		Doc: "Whether the names of tables and columns stand in quotes in statements: always or never."}, of: confluent}
+		Doc: "Whether table and column names are quoted in statements: always or never."}, of: confluent}
 }
 
 func calendarSetting() setting {
 	return setting{Key: configdef.Key{Name: calendarKey, Type: configdef.String, Default: "LEGACY", Importance: configdef.Low, Width: configdef.WidthMedium,
 		DisplayName: "Date Calendar System", Validator: exactly([]string{"LEGACY", "PROLEPTIC_GREGORIAN"}), Recommender: proposal{"LEGACY", "PROLEPTIC_GREGORIAN"},
-		Doc: "How days before 15 October 1582 are counted: LEGACY in the Julian calendar, as Java's older classes do, or PROLEPTIC_GREGORIAN."}, of: confluent}
+		Doc: "The calendar for dates before 15 October 1582: LEGACY (Julian, as in Java's older classes) or " +
+			"PROLEPTIC_GREGORIAN."}, of: confluent}
 }
 
 func providerSetting() setting {
 	return setting{Key: configdef.Key{Name: providerKey, Type: configdef.String, Importance: configdef.Low, Width: configdef.WidthLong,
 		DisplayName: "JDBC Credentials Provider Class",
-		Doc:         "A Java class that supplies user and password. Troupe has only the built-in one, which takes connection.user and connection.password."}, of: confluent}
+		Doc: "A Java class that supplies user and password. Troupe supports only the built-in one, " +
+			"which uses connection.user and connection.password."}, of: confluent}
 }

@@ -25,7 +25,8 @@ func sinkDatabase() []setting {
 			DisplayName: "JDBC Password", Doc: "The password of that user."}},
 		providerSetting(),
 		{Key: configdef.Key{Name: attemptsKey, Type: configdef.Int, Default: 3, Importance: configdef.Low, Width: configdef.WidthShort, Validator: configdef.AtLeast(1),
-			DisplayName: "JDBC connection attempts", Doc: "How often to try to get a connection before a put fails."}, of: confluent},
+			DisplayName: "JDBC connection attempts", Doc: "How many connection attempts to make before a write " +
+				"fails."}, of: confluent},
 		{Key: configdef.Key{Name: backoffKey, Type: configdef.Long, Default: 10_000, Importance: configdef.Low, Width: configdef.WidthShort,
 			DisplayName: "JDBC connection backoff in milliseconds", Doc: "The pause between two attempts, in milliseconds."}, of: confluent},
 		zoneSetting(),
@@ -46,12 +47,15 @@ func sinkWrites() []setting {
 			Doc: "insert: add rows. multi: the same, with several rows in a statement. upsert: add rows or replace those with the same key. update: change rows that are there."},
 			confluent: func(k *configdef.Key) {
 				k.Validator = enum{"insert", "upsert", "update"}
-				k.Doc = "insert: add rows. upsert: add rows or replace those with the same key. update: change rows that are there."
+				k.Doc = "insert: add rows. upsert: add rows, or replace rows with the same key. update: change " +
+					"existing rows."
 			}},
 		{Key: configdef.Key{Name: batchKey, Type: configdef.Int, Default: 3000, Importance: configdef.Medium, Width: configdef.WidthShort, Validator: configdef.AtLeast(0),
-			DisplayName: "Batch Size", Doc: "The largest number of records that go to the database together. A put has consumer.override.max.poll.records at most."}},
+			DisplayName: "Batch Size", Doc: "The maximum number of records in one write to the database. A " +
+				"batch is also limited by consumer.override.max.poll.records."}},
 		{Key: configdef.Key{Name: deleteKey, Type: configdef.Boolean, Default: false, Importance: configdef.Medium, Width: configdef.WidthShort,
-			DisplayName: "Delete enabled", Doc: "Whether a record without a value deletes the row with its key. It needs pk.mode=record_key."}},
+			DisplayName: "Delete enabled", Doc: "Whether a tombstone (null value) deletes the row with its " +
+				"key. It needs pk.mode=record_key."}},
 		{Key: configdef.Key{Name: nullDefaultKey, Type: configdef.Boolean, Default: true, Importance: configdef.Low, Width: configdef.WidthShort,
 			DisplayName: "Replace Null With Default", Doc: "Whether a field's default is written where its value is null."}, of: confluent},
 		{Key: configdef.Key{Name: typesKey, Type: configdef.List, Default: "TABLE", Importance: configdef.Low, Width: configdef.WidthMedium,
@@ -65,20 +69,23 @@ func sinkWrites() []setting {
 func sinkMapping() []setting {
 	return []setting{
 		{Key: configdef.Key{Name: formatKey, Type: configdef.String, Default: "${topic}", Importance: configdef.Medium, Width: configdef.WidthLong,
-			DisplayName: "Table Name Format", Doc: "The name of the table; ${topic} stands for the topic's. A dot separates schema and table."},
+			DisplayName: "Table Name Format", Doc: "The table name; ${topic} is replaced by the topic name. A " +
+				"dot separates schema and table."},
 			confluent: func(k *configdef.Key) { k.Validator = configdef.NonEmpty() }},
 		{Key: configdef.Key{Name: normalizeKey, Type: configdef.Boolean, Default: false, Importance: configdef.Medium, Width: configdef.WidthLong,
 			DisplayName: "Table Name Normalize", Doc: "Whether characters of a table's name other than letters, digits and underscores become underscores."}, of: aiven},
 		{Key: configdef.Key{Name: mappingKey, Type: configdef.List, Importance: configdef.Medium, Width: configdef.WidthLong,
 			DisplayName: "Topics To Tables Mapping", Validator: topicsToTables,
-			Doc: "Pairs of topic:table. Where it is set, every topic has to be in it."}, of: aiven},
+			Doc: "Pairs of topic:table. If set, it must list every topic."}, of: aiven},
 		{Key: configdef.Key{Name: keyModeKey, Type: configdef.String, Default: "none", Importance: configdef.High, Width: configdef.WidthMedium,
 			DisplayName: "Primary Key Mode", Validator: enum{"none", "kafka", "record_key", "record_value"},
-			Doc: "Where the primary key comes from. none: there is none. kafka: topic, partition and offset. record_key: the record's key. record_value: fields of its value."}},
+			Doc: "Where the primary key comes from. none: no primary key. kafka: topic, partition and offset. " +
+				"record_key: the record's key. record_value: fields of its value."}},
 		{Key: configdef.Key{Name: keyFieldsKey, Type: configdef.List, Default: "", Importance: configdef.Medium, Width: configdef.WidthLong,
 			DisplayName: "Primary Key Fields",
-			Doc: "The columns of the primary key. kafka: three names for topic, partition and offset. record_key: fields of the key, all where none are given, " +
-				"or the name for a key that is no struct. record_value: fields of the value, all where none are given."}},
+			Doc: "The primary key columns. kafka: three names for topic, partition and offset. record_key: " +
+				"fields of the key (empty: all), or the column name for a primitive key. record_value: " +
+				"fields of the value (empty: all)."}},
 		{Key: configdef.Key{Name: fieldsKey, Type: configdef.List, Default: "", Importance: configdef.Medium, Width: configdef.WidthLong,
 			DisplayName: "Fields Whitelist", Doc: "The fields of the value to write, besides those of the key. Empty: all."}},
 		{Key: configdef.Key{Name: timestampFieldsKey, Type: configdef.List, Default: "", Importance: configdef.Medium, Width: configdef.WidthLong,
@@ -88,7 +95,7 @@ func sinkMapping() []setting {
 			Doc: "The unit of the numbers in timestamp.fields.list."}, of: confluent},
 		{Key: configdef.Key{Name: stringColumnKey, Type: configdef.String, Default: "record_value", Importance: configdef.Low, Width: configdef.WidthMedium,
 			DisplayName: "String Value Column", Validator: configdef.NonEmpty(),
-			Doc: "The column for values that are text and no struct."}, of: confluent},
+			Doc: "The column for values that are plain strings."}, of: confluent},
 		{Key: configdef.Key{Name: complexKey, Type: configdef.Boolean, Default: false, Importance: configdef.Medium,
 			Width: configdef.WidthShort, DisplayName: "Complex SQL Types",
 			Doc: "Whether to create JSON columns for maps, structs and strings marked as JSON, " +
@@ -108,9 +115,9 @@ func sinkTables() []setting {
 func sinkRetries() []setting {
 	return []setting{
 		{Key: configdef.Key{Name: retriesKey, Type: configdef.Int, Default: 10, Importance: configdef.Medium, Width: configdef.WidthShort, Validator: configdef.AtLeast(0),
-			DisplayName: "Maximum Retries", Doc: "How often to repeat a put that fails before the task does."}},
+			DisplayName: "Maximum Retries", Doc: "How many times to retry a failed write before the task fails."}},
 		{Key: configdef.Key{Name: retryBackoffKey, Type: configdef.Int, Default: 3000, Importance: configdef.Medium, Width: configdef.WidthShort, Validator: configdef.AtLeast(0),
-			DisplayName: "Retry Backoff (millis)", Doc: "The pause before a put is repeated, in milliseconds."}},
+			DisplayName: "Retry Backoff (millis)", Doc: "The backoff before a write is retried, in milliseconds."}},
 	}
 }
 
@@ -118,8 +125,9 @@ func sinkOffsets() []setting {
 	return []setting{
 		{Key: configdef.Key{Name: offsetsKey, Type: configdef.String, Default: "", Importance: configdef.Medium, Width: configdef.WidthMedium,
 			DisplayName: "Offsets Table",
-			Doc: "The table in which the sink keeps, in the transaction of the rows, up to where it has written each partition, so that each record is written exactly once. " +
-				"It is created if it is missing. Empty: none, and a record can be written again. Not for SQL Server."}},
+			Doc: "A table in which the sink stores each partition's offset in the same transaction as the " +
+				"rows, for exactly-once delivery. It is created if it is missing. Empty: delivery is at " +
+				"least once. Not supported for SQL Server."}},
 	}
 }
 

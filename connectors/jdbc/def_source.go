@@ -25,7 +25,7 @@ func sourceDatabase() []setting {
 			DisplayName: "JDBC Password", Doc: "The password of that user."}},
 		providerSetting(),
 		{Key: configdef.Key{Name: attemptsKey, Type: configdef.Int, Default: 3, Importance: configdef.Low, Width: configdef.WidthShort,
-			DisplayName: "JDBC connection attempts", Doc: "How often to try to get a connection before a task fails."},
+			DisplayName: "JDBC connection attempts", Doc: "How many connection attempts to make before a task fails."},
 			confluent: func(k *configdef.Key) { k.Validator = configdef.AtLeast(1) }},
 		{Key: configdef.Key{Name: backoffKey, Type: configdef.Long, Default: 10_000, Importance: configdef.Low, Width: configdef.WidthShort,
 			DisplayName: "JDBC connection backoff in milliseconds", Doc: "The pause between two attempts, in milliseconds."}},
@@ -34,35 +34,39 @@ func sourceDatabase() []setting {
 			Doc: "The tables to read, with or without their schema, in the case that they have in the database. Not together with table.blacklist."}},
 		{Key: configdef.Key{Name: blacklistKey, Type: configdef.List, Default: "", Importance: configdef.Medium, Width: configdef.WidthLong,
 			DisplayName: "Table Blacklist", Recommender: tables,
-			Doc: "The tables not to read; all others are. Not together with table.whitelist."}},
+			Doc: "The tables to exclude; all others are read. Not together with table.whitelist."}},
 		{Key: configdef.Key{Name: includeKey, Type: configdef.List, Default: "", Importance: configdef.Medium, Width: configdef.WidthLong,
 			DisplayName: "Table Include List", Validator: regexes,
 			Doc: "Regular expressions for the full names of the tables to read, without quotes, such as inventory\\.orders.*. " +
 				"Not together with table.whitelist and table.blacklist."}, of: confluent},
 		{Key: configdef.Key{Name: excludeKey, Type: configdef.List, Default: "", Importance: configdef.Medium, Width: configdef.WidthLong,
 			DisplayName: "Table Exclude List", Validator: regexes,
-			Doc: "Regular expressions for the full names of tables that table.include.list names and that are not to be read."}, of: confluent},
+			Doc: "Regular expressions for the full names of tables to exclude from those that " +
+				"table.include.list matches."}, of: confluent},
 		{Key: configdef.Key{Name: catalogKey, Type: configdef.String, Importance: configdef.Medium, Width: configdef.WidthShort, DisplayName: "Catalog pattern",
-			Doc: "The catalog to look for tables in, which MySQL and MariaDB call a database: its name, or a pattern in which % stands for any text. Empty: the URL's. Not set: all but the system's own."}},
+			Doc: "The catalog (in MySQL and MariaDB, the database) to search for tables: a name, or a pattern " +
+				"in which % matches any text. Empty: the URL's catalog. Not set: all except system catalogs."}},
 		{Key: configdef.Key{Name: schemaKey, Type: configdef.String, Importance: configdef.Medium, Width: configdef.WidthShort, DisplayName: "Schema pattern",
-			Doc: "The schemas to look for tables in: a name, or a pattern in which % stands for any text and _ for one character. Not set: all but the system's own."},
+			Doc: "The schemas to search for tables: a name, or a pattern in which % matches any text and _ one " +
+				"character. Not set: all except system schemas."},
 			confluent: func(k *configdef.Key) { k.Importance = configdef.High }},
 		{Key: configdef.Key{Name: precisionKey, Type: configdef.Boolean, Default: false, Importance: configdef.Low, Width: configdef.WidthShort,
 			DisplayName: "Map Numeric Values By Precision (deprecated)",
-			Doc:         "True is numeric.mapping=precision_only, unless that is set."}},
+			Doc:         "If true, numeric.mapping defaults to precision_only."}},
 		{Key: configdef.Key{Name: numericKey, Type: configdef.String, Importance: configdef.Low, Width: configdef.WidthShort,
 			DisplayName: "Map Numeric Values, Integral or Decimal, By Precision and Scale",
 			Validator:   enum{"none", "precision_only", "best_fit"}, Recommender: proposal{"none", "precision_only", "best_fit"},
-			Doc: "How columns of type NUMERIC are written: none as Decimal, precision_only as an integer where they have no fraction, " +
-				"best_fit also as a float64 where they have one."},
+			Doc: "How NUMERIC columns are mapped: none to Decimal, precision_only to an integer if they have no fraction, " +
+				"best_fit also to float64 if they have one."},
 			confluent: func(k *configdef.Key) {
 				k.Validator = enum{"none", "precision_only", "best_fit", "best_fit_eager_double"}
 				k.Recommender = proposal{"none", "precision_only", "best_fit", "best_fit_eager_double"}
-				k.Doc += " best_fit_eager_double writes every one with a fraction as a float64, however long it is."
+				k.Doc += " best_fit_eager_double maps every column with a fraction to float64."
 			}},
 		{Key: configdef.Key{Name: qualifyKey, Type: configdef.Boolean, Default: true, Importance: configdef.Low, Width: configdef.WidthShort,
 			DisplayName: "Qualify table names",
-			Doc:         "Whether statements and offsets name tables with their catalog and schema. False: the database finds them, as by its search path."}, of: aiven},
+			Doc: "Whether statements and offsets qualify table names with catalog and schema. If " +
+				"false, the database resolves the names, for example by its search path."}, of: aiven},
 		zoneSetting(),
 		{Key: dialectSetting()},
 		quoteSetting(),
@@ -76,18 +80,19 @@ func sourceMode() []setting {
 		{Key: configdef.Key{Name: modeKey, Type: configdef.String, Default: configdef.Required, Importance: configdef.High, Width: configdef.WidthMedium,
 			DisplayName: "Table Loading Mode", Validator: configdef.OneOf(bulk, timestamp, incrementing, timestampIncrementing),
 			Dependents: []string{incrementingKey, timestampKey, nonNullKey, firstMillisKey, firstIDKey},
-			Doc: "How to find what is new in a table. bulk: read it whole each time. incrementing: by a column that grows with each new row; changes are not seen. " +
-				"timestamp: by the time of the last change. timestamp+incrementing: by both, which finds new and changed rows."},
+			Doc: "How to detect new rows. bulk: read the whole table on each poll. incrementing: use a " +
+				"strictly increasing column; updates are not detected. timestamp: use the last-modified " +
+				"time. timestamp+incrementing: use both, which detects new and updated rows."},
 			confluent: func(k *configdef.Key) {
 				k.Default, k.Dependents = "", []string{incrementingKey, timestampKey, nonNullKey}
 				k.Validator = configdef.OneOf("", bulk, timestamp, incrementing, timestampIncrementing)
 			}},
 		{Key: configdef.Key{Name: incrementingKey, Type: configdef.String, Default: "", Importance: configdef.Medium, Width: configdef.WidthMedium,
 			DisplayName: "Incrementing Column Name", Recommender: ofMode{incrementing, timestampIncrementing},
-			Doc: "The column that grows with each new row. Empty: the one that the database counts itself."}},
+			Doc: "The strictly increasing column. Empty: the table's auto-increment column."}},
 		{Key: configdef.Key{Name: timestampKey, Type: configdef.List, Default: "", Importance: configdef.Medium, Width: configdef.WidthMedium,
 			DisplayName: "Timestamp Column Name", Recommender: ofMode{timestamp, timestampIncrementing},
-			Doc: "The columns with the time of the last change. Of several the first counts that is not null."}},
+			Doc: "The columns with the last-modified time. The first that is not null is used."}},
 		{Key: configdef.Key{Name: timestampMapKey, Type: configdef.List, Default: "", Importance: configdef.Medium, Width: configdef.WidthMedium,
 			DisplayName: "Timestamp Columns Mapping", Validator: columnMapping,
 			Doc: "The timestamp columns by table, as regex:[column1|column2]. Each table that table.include.list names has to match exactly one regex."}, of: confluent},
@@ -96,17 +101,18 @@ func sourceMode() []setting {
 			Doc: "The incrementing column by table, as regex:column. Each table that table.include.list names has to match exactly one regex."}, of: confluent},
 		{Key: configdef.Key{Name: nonNullKey, Type: configdef.Boolean, Default: true, Importance: configdef.Low, Width: configdef.WidthShort,
 			DisplayName: "Validate Non Null", Recommender: ofMode{incrementing, timestamp, timestampIncrementing},
-			Doc: "Whether to fail where the incrementing column, or each timestamp column, can be null: rows with null are never read."}},
+			Doc: "Whether to fail if the incrementing column, or every timestamp column, is nullable. Rows " +
+				"with null are never read."}},
 		{Key: configdef.Key{Name: queryKey, Type: configdef.String, Default: "", Importance: configdef.Medium, Width: configdef.WidthShort, DisplayName: "Query",
-			Doc: "A query to read in place of tables. All modes but bulk add a WHERE clause; " +
-				"a query with a WHERE, GROUP BY or UNION of its own becomes a subquery for that."}},
+			Doc: "A query to read instead of tables. All modes except bulk add a WHERE clause, so a query with " +
+				"its own WHERE, GROUP BY or UNION becomes a subquery."}},
 		{Key: configdef.Key{Name: maskedQueryKey, Type: configdef.PasswordType, Default: "", Importance: configdef.Medium, Width: configdef.WidthShort, DisplayName: "Masked Query",
-			Doc: "The same for a query that nobody should read in logs and answers. Not together with query."}, of: confluent},
+			Doc: "Like query, but hidden in logs and REST responses. Not together with query."}, of: confluent},
 		{Key: configdef.Key{Name: suffixKey, Type: configdef.String, Default: "", Importance: configdef.Low, Width: configdef.WidthShort, DisplayName: "Query Suffix",
-			Doc: "What to add at the end of each query, such as LIMIT 1000."}, of: confluent},
+			Doc: "Text to append to each query, such as LIMIT 1000."}, of: confluent},
 		{Key: configdef.Key{Name: queryRetriesKey, Type: configdef.Int, Default: -1, Importance: configdef.Low, Width: configdef.WidthShort, DisplayName: "Query Retry Attempts",
 			Validator: configdef.AtLeast(-1),
-			Doc:       "How often to repeat a query that fails before the task does. -1: for ever."}, of: confluent},
+			Doc:       "How many times to retry a failed query before the task fails. -1: retry forever."}, of: confluent},
 		{Key: configdef.Key{Name: firstMillisKey, Type: configdef.Long, Default: 0, Importance: configdef.Medium, Width: configdef.WidthMedium,
 			DisplayName: "Initial timestamp (ms since epoch, can be negative)",
 			Doc:         "The first query finds rows that changed after this time, in milliseconds since 1970."}, of: aiven},
@@ -125,26 +131,27 @@ func sourceConnector() []setting {
 		{Key: configdef.Key{Name: pollKey, Type: configdef.Int, Default: 5000, Importance: configdef.High, Width: configdef.WidthShort, DisplayName: "Poll Interval (ms)",
 			Doc: "The pause between two queries of a table, in milliseconds."}},
 		{Key: configdef.Key{Name: rowsKey, Type: configdef.Int, Default: 100, Importance: configdef.Low, Width: configdef.WidthShort, DisplayName: "Max Rows Per Batch",
-			Doc: "The largest number of rows that a task hands over at once."}, confluent: standard(1000)},
+			Doc: "The maximum number of rows in one batch."}, confluent: standard(1000)},
 		{Key: configdef.Key{Name: bufferKey, Type: configdef.Int, Default: 0, Importance: configdef.Low, Width: configdef.WidthShort, DisplayName: "Max Buffer Size",
 			Doc: "Accepted without effect: rows are read as fast as Kafka takes them."}, of: confluent},
 		{Key: configdef.Key{Name: lingerKey, Type: configdef.Long, Default: 5000, Importance: configdef.Low, Width: configdef.WidthShort, DisplayName: "Poll Linger (ms)",
-			Doc: "Accepted without effect: rows are handed over at once."}, of: confluent},
+			Doc: "Accepted without effect: rows are sent immediately."}, of: confluent},
 		{Key: configdef.Key{Name: tablePollKey, Type: configdef.Long, Default: 60_000, Importance: configdef.Low, Width: configdef.WidthShort,
 			DisplayName: "Metadata Change Monitoring Interval (ms)",
 			Doc:         "How often to look for new and dropped tables, in milliseconds."}},
 		{Key: configdef.Key{Name: prefixKey, Type: configdef.String, Default: configdef.Required, Importance: configdef.High, Width: configdef.WidthMedium, DisplayName: "Topic Prefix",
-			Doc: "What stands before the name of a table in that of its topic. With a query it is the whole name of the topic."},
+			Doc: "The prefix of each table's topic name. With a query it is the whole topic name."},
 			confluent: func(k *configdef.Key) { k.Default, k.Validator = "", topicPrefix }},
 		{Key: configdef.Key{Name: delayKey, Type: configdef.Long, Default: 0, Importance: configdef.High, Width: configdef.WidthMedium, DisplayName: "Delay Interval (ms)",
-			Doc: "How old a timestamp has to be before its row is read, in milliseconds. Longer than the longest transaction, it keeps rows from being missed " +
-				"that are committed late."}},
+			Doc: "How old a timestamp must be before its row is read, in milliseconds. Set it above the " +
+				"longest transaction, so that rows that commit late are not missed."}},
 		{Key: configdef.Key{Name: isolationKey, Type: configdef.String, Default: "DEFAULT", Importance: configdef.Low, Width: configdef.WidthMedium,
 			DisplayName: "Transaction Isolation Mode", Validator: exactly(isolations), Recommender: proposal(isolations),
-			Doc: "The isolation of the transactions that read. DEFAULT: as the database is set up."}, of: confluent},
+			Doc: "The isolation level for reads. DEFAULT: the database's setting."}, of: confluent},
 		{Key: configdef.Key{Name: granularityKey, Type: configdef.String, Default: "connect_logical", Importance: configdef.Low, Width: configdef.WidthMedium,
 			DisplayName: "Timestamp Granularity", Validator: enum(granularities), Recommender: proposal(granularities),
-			Doc: "The type of fields with a timestamp: Connect's, with milliseconds, or a number or text with micro- or nanoseconds."}, of: confluent},
+			Doc: "The type of timestamp fields: Connect's Timestamp, with milliseconds, or a number or string " +
+				"with micro- or nanoseconds."}, of: confluent},
 	}
 }
 

@@ -24,8 +24,8 @@ const (
 func sourceDef() *configdef.Def {
 	own := []configdef.Key{
 		{Name: fieldsKey, Type: configdef.String, Importance: configdef.Medium, Validator: typed.AreColumns,
-			Doc: "The members to take of each object as name:type, separated by commas; records then are structs with a schema. Types: " + typed.Types +
-				". A form of dates and times can follow the type, such as born:date(dd/MM/yyyy). Not set: records have all members and no schema."},
+			Doc: "The fields to read, as name:type, separated by commas; records are then structs with a schema. Types: " + typed.Types +
+				". A date or time type can have a format, such as born:date(dd/MM/yyyy). Not set: records have all fields and no schema."},
 		{Name: arraysKey, Type: configdef.Boolean, Default: false, Importance: configdef.Low,
 			Doc: "Whether a line can be an array of objects, which is one record. Otherwise it is an error, since the file is probably a JSON array and not JSON Lines."},
 	}

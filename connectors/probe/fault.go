@@ -49,18 +49,20 @@ func faultKeys(in string) []configdef.Key {
 	return []configdef.Key{
 		{Name: faultKey, Type: configdef.String, Default: faultNone, Importance: configdef.Low,
 			Validator: configdef.OneOf(faultNone, faultPanic, faultPanicGo, faultPanicOwn, faultHang, faultLeak, faultRetriable, faultError, faultExit, faultMemory, faultPoison),
-			Doc:       "What goes wrong on demand."},
+			Doc:       "The failure to inject."},
 		{Name: faultInKey, Type: configdef.String, Default: in, Importance: configdef.Low,
 			Validator: configdef.OneOf(inStart, inPoll, inPut, inFlush, inStop, inCommit, inTaskConfigs, inValidate, inOpen, inClose, inPreCommit, inConnectorStart, inConnectorStop),
-			Doc:       "The call in which it goes wrong."},
+			Doc:       "The call in which to inject the failure."},
 		{Name: faultAfterKey, Type: configdef.Int, Default: 0, Importance: configdef.Low, Validator: configdef.AtLeast(0),
-			Doc: "How many such calls go well first, in each incarnation. With fault=poison: which records are bad, every how many; 0 is every one."},
+			Doc: "How many such calls succeed first, in each incarnation. With fault=poison, every nth record " +
+				"is bad; 0 means all."},
 		{Name: faultTimesKey, Type: configdef.Int, Default: 1, Importance: configdef.Low, Validator: configdef.AtLeast(0),
-			Doc: "How often it goes wrong, over all incarnations in a process; 0 is always. It does not limit fault=poison."},
+			Doc: "How many times to fail, across all incarnations in a process; 0 means always. It does not " +
+				"limit fault=poison."},
 		{Name: faultTaskKey, Type: configdef.Int, Default: -1, Importance: configdef.Low,
-			Doc: "The number of the task in which it goes wrong; -1 is every one."},
+			Doc: "The number of the task that fails; -1 means all tasks."},
 		{Name: faultBytesKey, Type: configdef.Long, Default: defaultFaultBytes, Importance: configdef.Low, Validator: configdef.AtLeast(0),
-			Doc: "How much fault=memory takes with each call."},
+			Doc: "How many bytes fault=memory allocates in each call."},
 	}
 }
 

@@ -13,7 +13,9 @@ import (
 const journalKey = "journal.file"
 
 var journalSetting = configdef.Key{Name: journalKey, Type: configdef.String, Importance: configdef.Low,
-	Doc: "A file to which a line of JSON is appended when a task starts, for each batch of records and when it stops: which process and incarnation, when, which records. It tells when a task ran that reached nobody."}
+	Doc: "A file that gets a JSON line when a task starts, for each batch and when it stops, with the process, " +
+		"incarnation, time and records. It shows when a task ran, even if the task was cut off from the " +
+		"network."}
 
 // JournalEntry is a line of a journal: what an incarnation of a task did, and when.
 type JournalEntry struct {

@@ -14,7 +14,8 @@ const (
 func transactionKeys() []configdef.Key {
 	return []configdef.Key{
 		{Name: transactionSizeKey, Type: configdef.Long, Default: 0, Importance: configdef.Low, Validator: configdef.AtLeast(0),
-			Doc: "With transaction.boundary=connector, the records of a transaction; 0 is those of a poll."},
+			Doc: "With transaction.boundary=connector, the number of records per transaction; 0 means one " +
+				"transaction per poll."},
 		{Name: abortEveryKey, Type: configdef.Long, Default: 0, Importance: configdef.Low, Validator: configdef.AtLeast(0),
 			Doc: "With transaction.size, every nth transaction is aborted; 0 is none."},
 	}

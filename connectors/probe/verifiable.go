@@ -27,9 +27,9 @@ func verifiableSourceDef() *configdef.Def {
 		configdef.Key{Name: topicKey, Type: configdef.String, Default: configdef.Required, Importance: configdef.High,
 			Doc: "The topic to publish sequence numbers to."},
 		configdef.Key{Name: throughputKey, Type: configdef.Long, Default: -1, Importance: configdef.Medium,
-			Doc: "Records a second and task; -1 is as many as go."},
+			Doc: "Records per second per task; -1 means unlimited."},
 		configdef.Key{Name: completeDataKey, Type: configdef.Boolean, Default: false, Importance: configdef.Low,
-			Doc: "Whether values hold all of what is printed, or the sequence number only."},
+			Doc: "Whether values contain all printed fields, or only the sequence number."},
 	)
 }
 

@@ -34,8 +34,8 @@ func dropSpec() spec {
 		name: "Drop", sides: true,
 		keys: []configdef.Key{{Name: "schema.behavior", Type: configdef.String, Default: "nullify", Importance: configdef.Medium,
 			Validator: configdef.OneOfAnyCase("nullify", "retain", "validate", "force_optional"),
-			Doc: "What becomes of the schema, if there is one: `nullify` makes it null, `retain` leaves it, `validate` leaves it and fails if it is not optional, " +
-				"`force_optional` makes it optional."}},
+			Doc: "What happens to the schema, if there is one: `nullify` sets it to null, `retain` keeps it, " +
+				"`validate` keeps it and fails if it is not optional, `force_optional` makes it optional."}},
 		transform: func(side side, c *configdef.Values) (connectors.Transformation, error) {
 			return &drop{side: side, behavior: strings.ToLower(c.String("schema.behavior")), cache: data.NewSchemaCache[*data.Schema](cachedSchemas)}, nil
 		},
@@ -93,13 +93,14 @@ func conditionFilterSpec() spec {
 					}
 					return nil
 				}, "a JSONPath"), readPath),
-				Doc: "JSONPath of the records that match: those in which it finds something."},
+				Doc: "A JSONPath. A record matches if the path selects anything in it."},
 			{Name: "filter.type", Type: configdef.String, Default: configdef.Required, Importance: configdef.High,
 				Validator: configdef.OneOfAnyCase("include", "exclude"), Doc: "Whether the records that match are kept (`include`) or dropped (`exclude`)."},
 			{Name: "missing.or.null.behavior", Type: configdef.String, Default: "fail", Importance: configdef.Medium,
 				Validator: configdef.OneOfAnyCase("fail", "include", "exclude"),
-				Doc: "What becomes of a record that lacks a field which the path names, or has null there: an error (`fail`), it is kept (`include`) or dropped (`exclude`). " +
-					"Fields within [?()] are no part of this: what they lack they do not match."},
+				Doc: "What happens to a record in which a field of the path is missing or null: it is an error " +
+					"(`fail`), kept (`include`) or dropped (`exclude`). This does not apply to fields within " +
+					"[?()], where a missing field does not match."},
 		},
 		transform: func(side side, c *configdef.Values) (connectors.Transformation, error) {
 			path, err := jsonpath.Compile(c.String("filter.condition"))
@@ -133,11 +134,11 @@ func nestedReplaceSpec() spec {
 	s := replaceFieldSpec()
 	s.keys = []configdef.Key{
 		{Name: "exclude", Type: configdef.List, Default: []string{}, Importance: configdef.Medium,
-			Doc: "Fields to leave out, as paths with dots. This goes before include."},
+			Doc: "Fields to exclude, as dotted paths. This takes precedence over include."},
 		{Name: "include", Type: configdef.List, Default: []string{}, Importance: configdef.Medium,
-			Doc: "Fields to keep, as paths with dots; all others are left out."},
+			Doc: "Fields to keep, as dotted paths; all others are removed."},
 		{Name: "renames", Type: configdef.List, Default: []string{}, Importance: configdef.Medium, Validator: s.keys[2].Validator,
-			Doc: "New names of fields: foo.bar:baz calls the field bar in foo baz."},
+			Doc: "Field renames: foo.bar:baz renames the field bar in foo to baz."},
 		replaceNullKey(),
 	}
 	s.transform = func(side side, c *configdef.Values) (connectors.Transformation, error) {

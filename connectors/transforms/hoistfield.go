@@ -23,7 +23,8 @@ func hoistFieldSpec() spec {
 			{Name: "field", Type: configdef.String, Default: configdef.Required, Importance: configdef.Medium,
 				Doc: "Field name for the single field that will be created in the resulting Struct or Map."},
 			{Name: "hoisted", Type: configdef.String, Importance: configdef.Medium, Group: ownGroup,
-				Doc: "Path of the field that is hoisted where it stands. Without it the whole is. It needs field.syntax.version=V2."},
+				Doc: "Path of the field to wrap in place. If not set, the whole key or value is wrapped. It " +
+					"needs field.syntax.version=V2."},
 			addedSyntaxKey(),
 		},
 		transform: func(side side, c *configdef.Values) (connectors.Transformation, error) {

@@ -35,8 +35,9 @@ func tombstoneHandlerSpec() spec {
 		name: "TombstoneHandler",
 		keys: []configdef.Key{{Name: "behavior", Type: configdef.String, Default: "warn", Importance: configdef.Medium,
 			Validator: configdef.OneOfAnyCase("warn", "ignore", "fail"),
-			Doc: "What becomes of a record whose value is null: `fail` is an error, `warn` and `ignore` drop it. " +
-				"`warn` logs it as a warning, the others at debug; a line at most every 10 seconds, with the number of those since the last one."}},
+			Doc: "What happens to a tombstone: `fail` is an error, `warn` and `ignore` drop it. `warn` logs a " +
+				"warning, the others log at debug level. At most one line is logged every 10 seconds, with " +
+				"the count since the previous line."}},
 		transform: func(_ side, c *configdef.Values) (connectors.Transformation, error) {
 			t := &tombstoneHandler{fail: strings.EqualFold(c.String("behavior"), "fail"), level: slog.LevelDebug, log: slog.New(slog.DiscardHandler)}
 			if strings.EqualFold(c.String("behavior"), "warn") {

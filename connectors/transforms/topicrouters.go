@@ -26,7 +26,7 @@ func extractTopicSpec() spec {
 				Doc: "The field, or the header, that holds the topic's name. Without it the whole key or value is the name."},
 			{Name: "field.format", Type: configdef.String, Default: "PLAIN", Importance: configdef.Medium,
 				Validator: configdef.OneOfAnyCase("JSON_PATH", "PLAIN"),
-				Doc:       "How field is read: as a JSONPath, or as the name of a field. A header has a name."},
+				Doc:       "Whether field is a JSONPath or a plain field name. Headers are always selected by name."},
 			{Name: "skip.missing.or.null", Type: configdef.Boolean, Default: false, Importance: configdef.Low,
 				Doc: "Whether a record that lacks the field or header, or has null there, keeps its topic. Otherwise it is an error."},
 		},
@@ -167,11 +167,12 @@ func messageTimestampRouterSpec() spec {
 			{Name: "topic.format", Type: configdef.String, Default: "${topic}-${timestamp}", Importance: configdef.High,
 				Doc: "The new topic's name, with ${topic} for the old one and ${timestamp} for the time."},
 			{Name: "message.timestamp.format", Type: configdef.String, Default: "yyyy-MM-dd", Importance: configdef.High, Validator: pattern,
-				Doc: "How a text in the value is read as a time, by java.text.SimpleDateFormat, in UTC. Numbers are milliseconds since 1970."},
+				Doc: "The java.text.SimpleDateFormat pattern for parsing a string timestamp in the value, in " +
+					"UTC. Numbers are epoch milliseconds."},
 			{Name: "topic.timestamp.format", Type: configdef.String, Default: "yyyyMMdd", Importance: configdef.High, Validator: pattern,
-				Doc: "How the time is written into the topic's name, by java.text.SimpleDateFormat, in UTC."},
+				Doc: "The java.text.SimpleDateFormat pattern for the timestamp in the topic name, in UTC."},
 			{Name: "message.timestamp.keys", Type: configdef.List, Default: configdef.Required, Importance: configdef.High, Validator: configdef.NonEmptyList(),
-				Doc: "Fields of the value that may hold the time; the first that is there and not null does."},
+				Doc: "Fields of the value that may hold the timestamp; the first that exists and is not null is used."},
 		},
 		transform: func(_ side, c *configdef.Values) (connectors.Transformation, error) {
 			t := &messageTimestampRouter{topicFormat: c.String("topic.format"), keys: c.List("message.timestamp.keys")}

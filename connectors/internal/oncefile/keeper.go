@@ -20,7 +20,8 @@ const setting = "exactly.once"
 // Key is the setting with which a sink keeps its offsets beside its file.
 func Key() configdef.Key {
 	return configdef.Key{Name: setting, Type: configdef.Boolean, Default: false, Importance: configdef.Medium,
-		Doc: "Whether each record is written exactly once, also when the worker is killed. The sink then keeps its offsets in a file beside, named as this one with .offsets behind."}
+		Doc: "Whether each record is written exactly once, even if the worker is killed. The sink then stores " +
+			"its offsets in a second file, with the suffix .offsets."}
 }
 
 // IsOn reports whether a configuration asks for it.

@@ -39,9 +39,9 @@ const (
 func Def(pattern string, format ...configdef.Key) *configdef.Def {
 	d := configdef.New(
 		configdef.Key{Name: FileKey, Type: configdef.String, Importance: configdef.High,
-			Doc: "The file to read. Either this or dir has to be given."},
+			Doc: "The file to read. Set either this or dir."},
 		configdef.Key{Name: DirKey, Type: configdef.String, Importance: configdef.High,
-			Doc: "The directory whose files to read, as far as they match the pattern. New files are found while the connector runs."},
+			Doc: "The directory to read matching files from. New files are discovered while the connector runs."},
 		configdef.Key{Name: PatternKey, Type: configdef.String, Default: pattern, Importance: configdef.Medium,
 			Validator: configdef.Lambda(func(name string, value any) error {
 				if s, ok := value.(string); !ok || s == "" {
@@ -51,7 +51,7 @@ func Def(pattern string, format ...configdef.Key) *configdef.Def {
 				}
 				return nil
 			}, "a file name pattern with *, ? and [...]"),
-			Doc: "The names of the files in dir, with *, ? and [...]."},
+			Doc: "A glob for the file names in dir, with *, ? and [...]."},
 		configdef.Key{Name: TopicKey, Type: configdef.String, Default: configdef.Required, Importance: configdef.High,
 			Validator: configdef.NonEmpty(), Doc: "The topic to publish rows to."},
 	)
@@ -59,12 +59,13 @@ func Def(pattern string, format ...configdef.Key) *configdef.Def {
 		d.Define(k)
 	}
 	return d.Define(configdef.Key{Name: batchKey, Type: configdef.Int, Default: 2000, Importance: configdef.Low, Validator: configdef.AtLeast(1),
-		Doc: "The largest number of rows that one poll returns."}).
+		Doc: "The maximum number of rows that one poll returns."}).
 		Define(configdef.Key{Name: onErrorKey, Type: configdef.String, Default: onErrorFail, Importance: configdef.Medium,
 			Validator: configdef.OneOf(onErrorFail, onErrorSkip),
-			Doc:       "What to do about a row that cannot be read: fail the task, or skip the row with a warning in the log."}).
+			Doc:       "What to do with a malformed row: fail the task, or skip the row with a warning in the log."}).
 		Define(configdef.Key{Name: maxRowKey, Type: configdef.Int, Default: 16 << 20, Importance: configdef.Low, Validator: configdef.AtLeast(1),
-			Doc: "The size in bytes from which on a row that does not end counts as one that cannot be read, such as one with a quote that nothing closes."}).
+			Doc: "The size in bytes at which an unterminated row, such as one with an unclosed quote, counts " +
+				"as malformed."}).
 		Define(configdef.Key{Name: scanKey, Type: configdef.Int, Default: 1000, Importance: configdef.Low, Validator: configdef.AtLeast(1),
 			Doc: "How often to look for new files in dir, in milliseconds."}).
 		Define(EncodingKey("UTF-8"))
@@ -80,8 +81,8 @@ func EncodingKey(byDefault any) configdef.Key {
 			}
 			return nil
 		}, "the name of a charset in Java")),
-		Doc: "What the files are written in, by Java's name for the charset, such as windows-1252, which Excel writes on a Western European Windows. " +
-			"A byte order mark at the start of a file goes before this setting."}
+		Doc: "The files' encoding, as a Java charset name such as windows-1252, which Excel writes on Western " +
+			"European Windows. A byte order mark overrides this setting."}
 }
 
 // Problems checks the settings of [Def] against each other, by key.

@@ -39,7 +39,7 @@ func Keys() []configdef.Key {
 				}
 				return nil
 			}, "a pattern of Java's SimpleDateFormat")),
-			Doc: "The form of values of the type " + k.String() + ", such as " + example + ". " + otherwise}
+			Doc: "The format of values of type " + k.String() + ", such as " + example + ". " + otherwise}
 	}
 	return []configdef.Key{
 		{Name: separatorKey, Type: configdef.String, Importance: configdef.Medium, Validator: configdef.NullOr(configdef.Lambda(
@@ -49,11 +49,11 @@ func Keys() []configdef.Key {
 				}
 				return nil
 			}, "a point or a comma")),
-			Doc: "The character before the decimal places of numbers. The other one may then stand between groups of three digits. " +
-				"Not set: it is told from each number, and one that can mean two things, such as 1,234, is an error."},
-		format(dateKind, "dd/MM/yyyy", "Not set: the forms that can mean only one day, such as 2023-11-14 and 14.11.2023."),
-		format(timeKind, "HH.mm", "Not set: 22:13:20 and the like."),
-		format(timestampKind, "dd/MM/yyyy HH:mm", "Not set: the forms that can mean only one moment, such as 2023-11-14T22:13:20.5+01:00 and 2023-11-14 22:13."),
+			Doc: "The decimal separator. The other character may then separate groups of three digits. If not " +
+				"set, it is inferred from each number, and an ambiguous number such as 1,234 is an error."},
+		format(dateKind, "dd/MM/yyyy", "Not set: any unambiguous format, such as 2023-11-14 and 14.11.2023."),
+		format(timeKind, "HH.mm", "Not set: common formats, such as 22:13:20."),
+		format(timestampKind, "dd/MM/yyyy HH:mm", "Not set: any unambiguous format, such as 2023-11-14T22:13:20.5+01:00 and 2023-11-14 22:13."),
 		{Name: zoneKey, Type: configdef.String, Default: "UTC", Importance: configdef.Medium,
 			Validator: configdef.Lambda(func(name string, value any) error {
 				s, _ := value.(string)
@@ -62,9 +62,9 @@ func Keys() []configdef.Key {
 				}
 				return nil
 			}, "a time zone"),
-			Doc: "The time zone of timestamps that name none, such as Europe/Paris or +01:00."},
+			Doc: "The time zone of timestamps without a zone, such as Europe/Paris or +01:00."},
 		{Name: nullsKey, Type: configdef.List, Default: "", Importance: configdef.Medium,
-			Doc: `Texts that stand for a missing value, such as NULL, NA, N/A, \N. They are read as null.`},
+			Doc: "Strings that are read as null, such as NULL, NA, N/A, \\N."},
 	}
 }
 

@@ -63,20 +63,23 @@ func def() *configdef.Def {
 			}, wanted.String())}
 	}
 	return configdef.New(
-		expression(dropSetting, aBool, "Drops the record when it is true; then nothing else is computed."),
-		expression(fieldsSetting, aMap, `Fields to compute, a map of their names: {"total": value.price * value.count}. A field that is there is replaced where it stands, a new one comes last.`),
+		expression(dropSetting, aBool, "Drops the record if true; no other expression is then evaluated."),
+		expression(fieldsSetting, aMap, "Fields to compute, as a map: {\"total\": value.price * value.count}. "+
+			"An existing field is replaced in place, and a new field is appended."),
 		configdef.Key{Name: renameSetting, Type: configdef.List, Default: []string{}, Importance: configdef.High,
-			Doc: "New names of fields of the value, old:new. Expressions know the fields by their old names.",
+			Doc: "Renames of value fields, as old:new. Expressions use the old names.",
 			Validator: configdef.Lambda(func(name string, value any) error {
 				list, _ := value.([]string)
 				_, err := parseRenames(name, list)
 				return err
 			}, "list of colon-delimited pairs, e.g. <code>foo:bar,abc:xyz</code>")},
 		expression(topicSetting, aString, "The topic that the record goes to."),
-		expression(headersSetting, aMap, `Headers to set, a map of their names: {"origin": topic}. Those that are there with the same name go; null removes a header.`),
+		expression(headersSetting, aMap, "Headers to set, as a map: {\"origin\": topic}. Existing headers with "+
+			"the same name are replaced; null removes a header."),
 		expression(keySetting, anything, "The record's key."),
 		configdef.Key{Name: costSetting, Type: configdef.Long, Default: 10_000, Importance: configdef.Low, Validator: configdef.AtLeast(1),
-			Doc: "How much one expression may do for one record, in CEL's units of cost: about one for each operator and each element looked at. More is an error of the record."},
+			Doc: "The limit for one expression on one record, in CEL cost units: about one per operator and " +
+				"per element visited. Exceeding it is a record error."},
 	).AddRule(func(c *configdef.Values) []*configdef.Error {
 		given := c.Originals() // what is wrong by itself is there all the same
 		if slices.ContainsFunc(slices.Concat(expressions, []string{renameSetting}), func(name string) bool { return strings.TrimSpace(given[name]) != "" }) {
