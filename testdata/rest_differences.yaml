@@ -9,8 +9,8 @@
 # is answered here instead: the status by method (`any` for all others).
 
 - name: unreadable-body
-  title: A body that is missing, null, no JSON, of the wrong shape or with an unknown member
-  reason: It is the client's mistake, so it is answered 400; Kafka Connect answers 500 with the text of its JSON parser or of a NullPointerException.
+  title: A body that is missing, null, not JSON, of the wrong shape or with an unknown field
+  reason: This is a client error, so Troupe returns 400; Kafka Connect returns 500 with the message of its JSON parser or of a NullPointerException.
   methods: [POST, PUT, PATCH]
   recorded:
     status: 500
@@ -19,7 +19,7 @@
 
 - name: empty-log-level
   title: An empty log level
-  reason: It is the client's mistake, so it is answered 400 with the same message.
+  reason: This is a client error, so Troupe returns 400 with the same message.
   methods: [PUT]
   path: '/admin/loggers/[^/]+'
   recorded:
@@ -29,7 +29,7 @@
 
 - name: refused-names
   title: Connector names with a slash, a percent sign, a backslash, or of two dots
-  reason: Kafka Connect creates such connectors, but its HTTP server refuses every URI that names them, so that they can be neither seen nor deleted. Here they are addressable, percent-encoded as any other name.
+  reason: Kafka Connect creates such connectors, but its HTTP server rejects every URI that names them, so they can be neither read nor deleted. In Troupe they are addressable, percent-encoded like any other name.
   path: '/connectors/[^/?]*(?i:%2F|%25|%5C|%2E)[^/?]*([/?].*)?'
   recorded:
     status: 400
@@ -37,7 +37,7 @@
   ours: {GET: 200, HEAD: 200, PUT: 202, DELETE: 204, POST: 204, any: 200}
 
 - name: error-page
-  title: Paths that no server of this interface takes
+  title: Paths that both servers reject
   reason: The status is the same; the error page of Kafka Connect's HTTP server is replaced by the JSON of all other errors, or by net/http's line of text where the request cannot even be read.
   recorded:
     status: 400
@@ -46,7 +46,7 @@
 
 - name: braces
   title: Creating a connector whose name has braces
-  reason: Kafka Connect creates the connector and then fails to make the Location header from its name; here it is answered as any other creation.
+  reason: Kafka Connect creates the connector and then fails to build the Location header from its name; Troupe responds as for any other name.
   methods: [POST, PUT]
   recorded:
     status: 500
@@ -54,8 +54,8 @@
   ours: {any: 201}
 
 - name: no-leader
-  title: A 409 for want of a known leader
-  reason: Kafka Connect answers so for some seconds after its group has changed; the same request later gets the answer that is given here at once.
+  title: A 409 because the leader is unknown
+  reason: Kafka Connect returns 409 for a few seconds after its group has changed; Troupe immediately returns the response that a retry would get.
   recorded:
     status: 409
     message: 'Cannot complete request (momentarily )?(due to|because of) .*'
@@ -63,7 +63,7 @@
 
 - name: added-plugins
   title: Lists of plugins
-  reason: The list has our own plugins too. Those of Kafka Connect's class names (org.apache.kafka…) are the same as recorded.
+  reason: The list includes Troupe's own plugins. Entries with Kafka Connect's class names (org.apache.kafka…) are identical.
   methods: [GET]
   path: '/connector-plugins/?(\?.*)?'
   recorded: {status: 200}
@@ -71,14 +71,14 @@
 
 - name: added-settings
   title: Settings that Kafka Connect lacks
-  reason: They come last, in a group of their own named "Troupe", those of a transform after its other settings; recommended classes have ours too. A setting's place in its group, `order_in_group`, is also there as `order`, its name up to Kafka Connect 4.1. Everything else of a description or validation is as recorded.
+  reason: They come last, in a group of their own named "Troupe", a transform's after its other settings; recommended classes include Troupe's. A setting's position in its group, `order_in_group`, also appears as `order`, its name up to Kafka Connect 4.1. The rest of a description or validation result is identical.
   path: '/connector-plugins/.*/config(/validate)?(\?.*)?'
   recorded: {status: 200}
   ours: {any: same}
 
 - name: loggers-list
   title: The list of loggers
-  reason: It names this program's loggers, and those of Java plugins that run; root and the form are the same.
+  reason: It lists the loggers of Troupe and of running Java plugins; root and the format are the same.
   methods: [GET]
   path: '/admin/loggers/?'
   recorded: {status: 200}
@@ -86,7 +86,7 @@
 
 - name: released-version
   title: A plugin of Kafka Connect's in version 4.1.0
-  reason: Configurations of earlier releases ask for that version, so that plugins answer to it; they say that theirs is 4.4.0.
+  reason: Configurations from earlier releases request that version, so the plugins accept it; they report version 4.4.0.
   methods: [GET]
   path: '/connector-plugins/.*/config\?version=4\.1\.0'
   recorded:

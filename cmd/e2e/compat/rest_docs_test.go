@@ -70,7 +70,7 @@ func differencesTable(rules []restDifference) string {
 	b.WriteString("| What | Kafka Connect | Here | Why |\n|---|---|---|---|\n")
 	for _, r := range rules {
 		there := fmt.Sprint(r.Recorded.Status)
-		here := map[string]string{"same": "the same but for it", "!409": "the answer itself"}[r.Ours["any"]]
+		here := map[string]string{"same": "same status; the body differs as described", "!409": "the normal response"}[r.Ours["any"]]
 		if here == "" {
 			var parts []string
 			for _, m := range sortedKeys(r.Ours) {
