@@ -182,9 +182,9 @@ func labelNames(r metric) string {
 
 const docsIntro = `# Metrics
 
-Each worker answers ` + "`GET /metrics`" + ` on its REST listeners, in the Prometheus text format or, when the scraper asks for it, in
-OpenMetrics (` + "`rest.metrics.enable=false`" + ` takes it away). There is no JMX. The numbers are those of the node that is asked: scrape every worker, and sum over ` + "`instance`" + ` where you want
-the cluster.
+Each worker serves ` + "`GET /metrics`" + ` on its REST listeners, in the Prometheus text format or, when the scraper asks for it, in
+OpenMetrics (` + "`rest.metrics.enable=false`" + ` disables it). There is no JMX. Each node reports only its own metrics: scrape every worker, and sum over ` + "`instance`" + ` for
+cluster totals.
 
 ` + "```yaml" + `
 scrape_configs:
@@ -195,33 +195,33 @@ scrape_configs:
 ` + "```" + `
 
 **Names** are those that the JMX exporter gives Kafka Connect's JMX objects with its own example
-configuration (` + "`examples/kafka-connect.yml`" + ` of ` + "`prometheus/jmx_exporter`" + `), so [dashboards](#dashboards) and alerts made for it go on
+configuration (` + "`examples/kafka-connect.yml`" + ` of ` + "`prometheus/jmx_exporter`" + `), so [dashboards](#dashboards) and alerts made for it keep
 working: ` + "`kafka_connect_<type without -metrics>_<attribute>`" + `, every ` + "`-`" + ` as ` + "`_`" + `, with the labels ` + "`connector`" + ` and ` + "`task`" + `, and
-` + "`kafka_connect_worker_*`" + ` for the worker's. Differences, all additions but the first:
+` + "`kafka_connect_worker_*`" + ` for worker metrics. The differences from that example:
 
-* What only grows and ends in ` + "`_total`" + ` has the type counter; the example calls everything a gauge.
-* What the example leaves out (rates, percentages, most maxima) is exported too, named by the same rule. Its lines say so.
+* A metric that only increases and ends in ` + "`_total`" + ` has the type counter; the example calls everything a gauge.
+* Metrics that the example omits (rates, percentages, most maxima) are exported too, named by the same rule, and marked in the tables.
 * Strings (classes, versions, the leader) are labels of ` + "`…_info`" + ` metrics whose value is 1. A state is a label too:
-  ` + "`kafka_connect_connector_status{status=\"running\"} 1`" + `; in any other state this series is absent, so ask for
+  ` + "`kafka_connect_connector_status{status=\"running\"} 1`" + `; in any other state this series is absent, so query
   ` + "`count by (status) (kafka_connect_connector_status)`" + `.
-* ` + "`clientId`" + ` is without the quotes that JMX object names have around it.
+* ` + "`clientId`" + ` has no quotes, unlike in JMX object names.
 
-**Windows.** Averages, maxima, rates and percentages are over a window, as in Kafka Connect. It reaches back 30 to 60
-seconds, rounded up to the next scrape; with more than 30 seconds between scrapes, to the scrape before the last. All
-scrapers share one window. An average or maximum of nothing is NaN, a rate or percentage of nothing 0. For exact
+**Windows.** Averages, maxima, rates and percentages are over a window, as in Kafka Connect. It covers the last 30 to 60
+seconds, rounded up to a scrape; if scrapes are more than 30 seconds apart, it extends to the scrape before the last. All
+scrapers share one window. Without samples, an average or maximum is NaN, and a rate or percentage is 0. For exact
 rates use ` + "`rate()`" + ` over the totals.
 
-**Life of a series.** A task's series begin when the task comes to the node and end when it leaves; its totals then begin
-at 0 elsewhere. Kafka Connect starts them anew on every restart; here they live on when the supervisor, or
-` + "`POST …/restart`" + `, starts the task again.
+**Series lifetime.** A task's series start when the task is assigned to the node and end when it leaves; its totals then start
+at 0 on the new node. Kafka Connect resets them on every restart; Troupe keeps them when the supervisor, or
+` + "`POST …/restart`" + `, restarts the task.
 
-**Bounded labels.** Labels hold names of connectors, tasks, plugins and aliases, states and versions; never texts of
-errors, topics or records.
+**Bounded labels.** Labels hold names of connectors, tasks, plugins and aliases, states and versions; never error
+messages, topics or record contents.
 
-**Cost.** Counting costs a task a few atomic additions a batch, nothing a record, and a scrape reads them; nobody who
-does not scrape pays more.
+**Cost.** Counting costs a task a few atomic additions per batch and nothing per record. All other work
+happens during a scrape.
 
-Alerts to begin with:
+Suggested alerts:
 
 ` + "```yaml" + `
 - alert: ConnectTaskFailed
@@ -241,7 +241,7 @@ Alerts to begin with:
   expr: avg_over_time(kafka_connect_source_task_source_record_active_count[15m]) > 100000
 ` + "```" + `
 
-The metrics of the Go runtime (` + "`go_*`" + `) and of the process (` + "`process_*`" + `) are there too, and those of [Java plugins](#java-plugins).
+The metrics of the Go runtime (` + "`go_*`" + `) and of the process (` + "`process_*`" + `) are exported too, as are those of [Java plugins](#java-plugins).
 `
 
 // docsDashboards has the rules with which dashboards find our metrics that were made for other
@@ -249,19 +249,19 @@ The metrics of the Go runtime (` + "`go_*`" + `) and of the process (` + "`proce
 const docsDashboards = `
 ## Dashboards
 
-[This folder](dashboards) has a Grafana dashboard and alert rules for Troupe. Dashboards that were made for Kafka Connect work too. Each query of these was run against
+[This folder](dashboards) has a Grafana dashboard and alert rules for Troupe. Dashboards that were made for Kafka Connect work too. Every query of these dashboards was run against
 a Prometheus that scraped three nodes:
 
-| Dashboard | Panels with data | The others |
+| Dashboard | Panels with data | Panels without data |
 |---|---|---|
-| Strimzi, for the JMX exporter | 12 of 16 | processor, memory, garbage and threads of a JVM in Kubernetes |
+| Strimzi, for the JMX exporter | 12 of 16 | CPU, memory, garbage collection and threads of a JVM in Kubernetes |
 | Strimzi, for its metrics reporter | 12 of 16 | the same |
-| Confluent, jmx-monitoring-stacks | 50 of 54 | memory and garbage of the JVM; the I/O ratio; the time that rebalances take, as no work waits for one |
+| Confluent, jmx-monitoring-stacks | 50 of 54 | JVM memory and garbage collection; the I/O ratio; rebalance time, because no work waits for a rebalance |
 
-The first asks for the names that Troupe gives; the other two need rules. Both of Strimzi's want labels that Kubernetes gives there. Elsewhere put them into
+The first uses Troupe's metric names; the other two need relabelling rules. Both Strimzi dashboards need labels that Kubernetes provides. Outside Kubernetes, add them to
 the ` + "`static_configs`" + `: ` + "`labels: {strimzi_io_kind: KafkaConnect, strimzi_io_cluster: NAME, namespace: NAME}`" + `.
 
-**Strimzi, for its metrics reporter:** besides the labels, in the job of the ` + "`scrape_configs`" + `:
+**Strimzi, for its metrics reporter:** add the labels, and these rules to the job in ` + "`scrape_configs`" + `:
 
 ` + "```yaml" + `
 metric_relabel_configs:
@@ -273,7 +273,7 @@ metric_relabel_configs:
   - {source_labels: [__name__], target_label: __name__, regex: 'kafka_connect_connector_(connector_.+)', replacement: 'kafka_connect_connector_metrics_${1}_info'}
   - {source_labels: [__name__], target_label: __name__, regex: 'kafka_(consumer|producer)_connection_count', replacement: 'kafka_${1}_${1}_metrics_connection_count'}
   - {source_labels: [__name__], target_label: __name__, regex: 'kafka_producer_outgoing_byte_total', replacement: 'kafka_producer_producer_metrics_outgoing_byte'}
-  # The panel of what sinks read asks for this name.
+  # The panel for bytes read by sinks queries this name.
   - {source_labels: [__name__], target_label: __name__, regex: 'kafka_consumer_incoming_byte_total', replacement: 'kafka_producer_producer_node_metrics_incoming_byte'}
 ` + "```" + `
 
@@ -295,18 +295,18 @@ metric_relabel_configs:
 const docsJava = `
 ## Java plugins
 
-What plugins from jars register in their JVMs is read when somebody asks for ` + "`/metrics`" + `, and no JVM is started for it. Only numbers and booleans (1 and 0) are shown, without a type.
-A connector's end with its task on this node.
+Metrics that Java plugins register in their JVMs are read on each scrape of ` + "`/metrics`" + `; a scrape never starts a JVM. Only numbers and booleans (1 and 0) are shown, without a type.
+A connector's metrics disappear when its task leaves this node.
 
 | A plugin has registered | Prometheus |
 |---|---|
-| a bean of Debezium's with JMX: ` + "`debezium.postgres:type=connector-metrics,context=streaming,server=shop`" + ` | ` + "`debezium_metrics_<attribute>{plugin=\"postgres\",context=\"streaming\",name=\"shop\",server=\"shop\"}`" + `: ` + "`name` and `server`" + ` are both the ` + "`topic.prefix`" + `. Those of a table have ` + "`table`" + ` |
+| a Debezium JMX bean: ` + "`debezium.postgres:type=connector-metrics,context=streaming,server=shop`" + ` | ` + "`debezium_metrics_<attribute>{plugin=\"postgres\",context=\"streaming\",name=\"shop\",server=\"shop\"}`" + `: ` + "`name` and `server`" + ` are both the ` + "`topic.prefix`" + `. Per-table metrics have ` + "`table`" + ` |
 | another bean: ` + "`com.example:type=pool,size=big`" + ` | ` + "`com_example_pool_<attribute>{size=\"big\"}`" + `. An entry of a map has its ` + "`key`" + ` |
-| a metric with Kafka's ` + "`PluginMetrics`" + ` | ` + "`kafka_connect_plugins_<name>`" + ` with its tags. That of a transform, predicate or converter has ` + "`transformation`, `predicate` or `converter`" + ` |
+| a metric with Kafka's ` + "`PluginMetrics`" + ` | ` + "`kafka_connect_plugins_<name>`" + ` with its tags. A metric of a transform, predicate or converter has ` + "`transformation`, `predicate` or `converter`" + ` |
 
-All have the labels ` + "`connector` and `task`" + ` besides, where a connector or task has registered them. What isn't a letter, digit or ` + "`_`" + ` in a name becomes ` + "`_`" + `.
+All also have the labels ` + "`connector` and `task`" + ` if a connector or task registered them. Any character other than a letter, digit or ` + "`_`" + ` in a name becomes ` + "`_`" + `.
 
-These are the names that the JMX exporter gives with the rules that Debezium publishes beside its Grafana dashboards, and without any rule for all others. Some dashboards want them in lower
+These are the names that the JMX exporter gives with the rules that Debezium publishes with its Grafana dashboards, and with no rules for other beans. Some dashboards expect them in lower
 case, ` + "`debezium_metrics_millisecondsbehindsource`" + `. Prometheus can do that when it scrapes:
 
 ` + "```yaml" + `
@@ -325,13 +325,13 @@ Alerts for Debezium:
   for: 5m
 ` + "```" + `
 
-Each JVM has metrics of its own. The label ` + "`jvm`" + ` is the plugin's folder or jar, with the connector behind it where that has a JVM to itself; ` + "`memory`" + ` is its ` + "`plugin.host.memory`" + `.
+Each JVM has metrics of its own. The label ` + "`jvm`" + ` is the plugin's folder or jar, followed by the connector's name if the connector has its own JVM; ` + "`memory`" + ` is its ` + "`plugin.host.memory`" + `.
 
 | Prometheus | Type | Meaning |
 |---|---|---|
 | ` + "`troupe_plugin_jvm_heap_used_bytes`" + ` | gauge | Heap in use, garbage included. |
-| ` + "`troupe_plugin_jvm_heap_max_bytes`" + ` | gauge | Largest heap that it can have. |
+| ` + "`troupe_plugin_jvm_heap_max_bytes`" + ` | gauge | Maximum heap size. |
 | ` + "`troupe_plugin_jvm_cpu_seconds_total`" + ` | counter | Processor time. |
 
-A JVM that doesn't answer within two seconds is left out, with a warning in the log. The beans of the JVM itself and of the Kafka clients in it are never shown.
+A JVM that doesn't respond within two seconds is skipped, with a warning in the log. The beans of the JVM itself and of the Kafka clients in it are never shown.
 `

@@ -133,7 +133,7 @@ func table() []metric {
 			"stays 0 in Kafka Connect; here it counts"),
 		num("task-startup-success-percentage", "Share of task starts that succeeded, 0 to 1, over the window.", func(v *view) float64 { return v.node.share(nTasksUp, nTasksFailed) }),
 		noted(total("task-startup-failure-total", "Tasks that could not be built: plugins, converters, clients.", func(v *view) float64 { return v.started(nTasksFailed) }),
-			"each try of a task that is restarted by itself counts"),
+			"each attempt of an automatically restarted task counts"),
 		num("task-startup-failure-percentage", "Share of task starts that failed, 0 to 1, over the window.", func(v *view) float64 { return v.node.share(nTasksFailed, nTasksUp) }),
 	)
 
@@ -156,9 +156,9 @@ func table() []metric {
 			info: func(v *view) [][]string { return [][]string{{v.rebalance.Protocol, v.rebalance.Leader}} }},
 		num("epoch", "Generation of the group.", func(v *view) float64 { return float64(v.rebalance.Epoch) }),
 		noted(total("completed-rebalances-total", "Generations of the group that this node has seen.", func(v *view) float64 { return float64(v.rebalance.Completed) }),
-			"a generation moves no work and stops nobody's tasks"),
-		noted(num("rebalancing", "1 while this node is out of the group or not in good standing, and so runs nothing, else 0.", func(v *view) float64 { return oneIf(v.rebalance.Rebalancing) }),
-			"during a rebalance that keeps nobody from working it is 0"),
+			"a generation moves no work and stops no tasks"),
+		noted(num("rebalancing", "1 while this node is out of the group or has no valid lease, and so runs nothing, else 0.", func(v *view) float64 { return oneIf(v.rebalance.Rebalancing) }),
+			"during a rebalance that blocks no work it is 0"),
 		noted(num("rebalance-max-time-ms", "Longest time of a rebalance in milliseconds, over the window.", func(v *view) float64 { return v.node.highest(0, nRebalances) / ms }),
 			"always NaN: no work waits for a rebalance, so that there is nothing to time"),
 		noted(num("rebalance-avg-time-ms", "Average time of a rebalance in milliseconds, over the window.", func(v *view) float64 { return v.node.avg(nRebalanceTime, nRebalances) / ms }),
@@ -218,9 +218,9 @@ func table() []metric {
 	plugins("predicate", func(p *worker.PartNames) map[string]worker.PluginName { return p.Predicates })
 
 	add("source-task-metrics", ofSourceTask,
-		num("source-record-poll-rate", "Records polled a second, before transforms, over the window.", func(v *view) float64 { return v.win.rate(nPolled) }),
+		num("source-record-poll-rate", "Records polled per second, before transforms, over the window.", func(v *view) float64 { return v.win.rate(nPolled) }),
 		total("source-record-poll-total", "Records polled, before transforms.", func(v *view) float64 { return float64(v.task.Metrics.Polled.Load()) }),
-		num("source-record-write-rate", "Records a second that Kafka acknowledged, over the window.", func(v *view) float64 { return v.win.rate(nWritten) }),
+		num("source-record-write-rate", "Records per second that Kafka acknowledged, over the window.", func(v *view) float64 { return v.win.rate(nWritten) }),
 		total("source-record-write-total", "Records that Kafka acknowledged.", func(v *view) float64 { return float64(v.task.Metrics.Written.Load()) }),
 		num("poll-batch-max-time-ms", "Longest poll that gave records, in milliseconds, over the window.", func(v *view) float64 { return v.win.highest(maxPoll, nPolls) / ms }),
 		num("poll-batch-avg-time-ms", "Average poll that gave records, in milliseconds, over the window.", func(v *view) float64 { return v.win.avg(nPollTime, nPolls) / ms }),
@@ -232,19 +232,19 @@ func table() []metric {
 		absent("the smallest of a window is not kept", "transaction-size-min"),
 	)
 	add("sink-task-metrics", ofSinkTask,
-		num("sink-record-read-rate", "Records consumed a second, over the window.", func(v *view) float64 { return v.win.rate(nRead) }),
+		num("sink-record-read-rate", "Records consumed per second, over the window.", func(v *view) float64 { return v.win.rate(nRead) }),
 		total("sink-record-read-total", "Records consumed.", func(v *view) float64 { return float64(v.task.Metrics.Read.Load()) }),
-		num("sink-record-send-rate", "Records a second that put took, over the window.", func(v *view) float64 { return v.win.rate(nSent) }),
-		total("sink-record-send-total", "Records that put took.", func(v *view) float64 { return float64(v.task.Metrics.Sent.Load()) }),
+		num("sink-record-send-rate", "Records per second that put accepted, over the window.", func(v *view) float64 { return v.win.rate(nSent) }),
+		total("sink-record-send-total", "Records that put accepted.", func(v *view) float64 { return float64(v.task.Metrics.Sent.Load()) }),
 		num("sink-record-active-count", "Records consumed and not committed yet, by their offsets.", func(v *view) float64 { return float64(v.task.Metrics.Active.Load()) }),
 		noted(num("sink-record-active-count-max", "Most records that were not committed, over the window.", func(v *view) float64 { return v.win.highest(maxActive, nActives) }), "the example gives it the name of -active-count"),
 		noted(num("sink-record-active-count-avg", "Average number of records that were not committed, over the window.", func(v *view) float64 { return v.win.avg(nActive, nActives) }), "the example gives it the name of -active-count"),
 		num("partition-count", "Partitions assigned to the task.", func(v *view) float64 { return float64(v.task.Metrics.Partitions.Load()) }),
 		num("offset-commit-seq-no", "Offset commits begun.", func(v *view) float64 { return float64(v.task.Metrics.CommitSeq.Load()) }),
-		num("offset-commit-completion-rate", "Successful offset commits a second, over the window.", func(v *view) float64 { return v.win.rate(nCommits) }),
+		num("offset-commit-completion-rate", "Successful offset commits per second, over the window.", func(v *view) float64 { return v.win.rate(nCommits) }),
 		total("offset-commit-completion-total", "Successful offset commits.", func(v *view) float64 { return float64(v.task.Metrics.Commits.Load()) }),
-		noted(num("offset-commit-skip-rate", "Answers to offset commits that came too late, a second.", func(*view) float64 { return 0 }), "always 0: one commit is in flight at a time, so no answer is late"),
-		noted(total("offset-commit-skip-total", "Answers to offset commits that came too late.", func(*view) float64 { return 0 }), "always 0, as above"),
+		noted(num("offset-commit-skip-rate", "Offset commit responses that arrived too late, per second.", func(*view) float64 { return 0 }), "always 0: one commit is in flight at a time, so no response is late"),
+		noted(total("offset-commit-skip-total", "Offset commit responses that arrived too late.", func(*view) float64 { return 0 }), "always 0, as above"),
 		num("put-batch-max-time-ms", "Longest put in milliseconds, over the window.", func(v *view) float64 { return v.win.highest(maxPut, nPuts) / ms }),
 		num("put-batch-avg-time-ms", "Average put in milliseconds, over the window.", func(v *view) float64 { return v.win.avg(nPutTime, nPuts) / ms }),
 		absent("Kafka Connect names it and never registers it", "sink-record-lag-max"),
@@ -256,7 +256,7 @@ func table() []metric {
 		errs("total-record-failures", "Failed operations on records; each retry that fails counts.", func(i *worker.TaskInfo) int64 { return i.Metrics.Failures.Load() }),
 		errs("total-record-errors", "Operations on records that finally failed.", func(i *worker.TaskInfo) int64 { return i.Metrics.Errors.Load() }),
 		errs("total-records-skipped", "Records skipped because their errors are tolerated.", func(i *worker.TaskInfo) int64 { return i.Metrics.Skipped.Load() }),
-		errs("total-retries", "Operations on records tried again.", func(i *worker.TaskInfo) int64 { return i.Metrics.Retries.Load() }),
+		errs("total-retries", "Retries of operations on records.", func(i *worker.TaskInfo) int64 { return i.Metrics.Retries.Load() }),
 		errs("total-errors-logged", "Errors written by the log reporter.", func(i *worker.TaskInfo) int64 { return i.Metrics.Logged.Load() }),
 		errs("deadletterqueue-produce-requests", "Records sent to the dead letter queue.", func(i *worker.TaskInfo) int64 { return i.Metrics.DLQRequests.Load() }),
 		errs("deadletterqueue-produce-failures", "Records that could not be written to the dead letter queue.", func(i *worker.TaskInfo) int64 { return i.Metrics.DLQFailures.Load() }),
@@ -275,7 +275,7 @@ func table() []metric {
 	add("connect-node-metrics", ofClient, absent("of the Java client's network layer", "*"))
 	add("kafka-metrics-count", ofClient, absent("counts the Java client's metric objects", "count"))
 	add("app-info", ofClient,
-		metric{attrs: []string{"version"}, name: "kafka_connect_version_info", help: "Version of Kafka Connect whose interfaces this worker speaks.", extra: []string{"version"},
+		metric{attrs: []string{"version"}, name: "kafka_connect_version_info", help: "Version of Kafka Connect whose interfaces this worker implements.", extra: []string{"version"},
 			note: connectors.KafkaVersion + "; Troupe's own version is in troupe_build_info", info: func(*view) [][]string { return [][]string{{connectors.KafkaVersion}} }},
 		metric{attrs: []string{"commit-id"}, name: "kafka_connect_commit_id_info", help: "Commit that this worker was built from.", extra: []string{"commit_id"},
 			info: func(v *view) [][]string { return [][]string{{v.cfg.Commit}} }},
@@ -294,7 +294,7 @@ func table() []metric {
 		own("troupe_node_buffer_bytes", "Memory for the records that all tasks of the node have in flight: node.buffer.bytes.", func(v *view) float64 { total, _ := v.cfg.NodeBuffer.Size(); return float64(total) }),
 		own("troupe_node_buffer_used_bytes", "Part of it that is in use.", func(v *view) float64 { _, used := v.cfg.NodeBuffer.Size(); return float64(used) }),
 	)
-	add("", ofNode, metric{name: "troupe_rest_request_seconds", help: "Requests to the REST interface by method, route and status of the answer: how many, and how long they took.", extra: []string{"method", "route", "status"},
+	add("", ofNode, metric{name: "troupe_rest_request_seconds", help: "Count and duration of REST requests, by method, route and response status.", extra: []string{"method", "route", "status"},
 		each: func(v *view) []point { return v.cfg.Requests.points() }})
 	add("", ofSinkTask,
 		metric{name: "troupe_sink_lag_records", help: "Offsets from the next record to put to the end of a partition; 0 " +
@@ -303,9 +303,9 @@ func table() []metric {
 		metric{name: "troupe_sink_lag_seconds", help: "Age of the oldest record of a partition that the sink has not " +
 			"put, by the record's timestamp; 0 when there is none. Absent while unknown.",
 			extra: []string{"topic", "partition"}, each: lag(func(p stats.PartitionLag) *float64 { return p.Seconds })},
-		ownTotal("troupe_sink_put_retries_total", "Batches that were put again because the plugin had asked for it.", func(v *view) float64 { return float64(v.task.Metrics.PutRetries.Load()) }),
+		ownTotal("troupe_sink_put_retries_total", "Batches that were retried at the plugin's request.", func(v *view) float64 { return float64(v.task.Metrics.PutRetries.Load()) }),
 	)
-	add("", ofTask, ownTotal("troupe_task_missing_records_total", "Records that were polled, and neither filtered, skipped nor acknowledged when the task was done with them. Anything but 0 is a fault of Troupe's.", func(v *view) float64 { return float64(v.task.Metrics.Missing.Load()) }))
+	add("", ofTask, ownTotal("troupe_task_missing_records_total", "Records that were polled, and neither filtered, skipped nor acknowledged when the task was done with them. Anything but 0 is a bug in Troupe.", func(v *view) float64 { return float64(v.task.Metrics.Missing.Load()) }))
 	add("", ofSourceTask, own("troupe_source_newest_record_seconds", "Age of the newest record that was polled, by its own timestamp if it has one; NaN before the first.", func(v *view) float64 {
 		if ms := v.task.Metrics.Newest.Load(); ms > 0 {
 			return max(0, time.Since(time.UnixMilli(ms)).Seconds())
@@ -318,7 +318,7 @@ func table() []metric {
 	word := func(s scope, name, label, help string, of func(*view) string) {
 		add("", s, metric{name: "kafka_connect_connector_" + name, help: help, extra: []string{label}, info: func(v *view) [][]string { return [][]string{{of(v)}} }})
 	}
-	word(ofTask, "task_status", "status", "As kafka_connect_connector_status, by the name that Strimzi's dashboards ask for.", func(v *view) string { return v.taskState })
+	word(ofTask, "task_status", "status", "As kafka_connect_connector_status, under the name that Strimzi's dashboards use.", func(v *view) string { return v.taskState })
 	for _, p := range []struct {
 		what string
 		of   func(*view) string
@@ -330,7 +330,7 @@ func table() []metric {
 			return orElse(string(kind), "unknown")
 		}},
 	} {
-		word(ofConnector, "connector_"+p.what, "connector_"+p.what, "As kafka_connect_connector_info, by the name that Strimzi's dashboards ask for.", p.of)
+		word(ofConnector, "connector_"+p.what, "connector_"+p.what, "As kafka_connect_connector_info, under the name that Strimzi's dashboards use.", p.of)
 		word(ofConnector, p.what, p.what, "As kafka_connect_connector_info.", p.of)
 	}
 	inCluster := func(rows ...metric) {
@@ -340,7 +340,7 @@ func table() []metric {
 		}
 	}
 	inCluster(
-		own("troupe_cluster_lease_left_seconds", "How long this node may go on without another answer of the group's coordinator; negative: lost for so long.", func(v *view) float64 { return v.cluster.Lease.Seconds() }),
+		own("troupe_cluster_lease_left_seconds", "Time left on this node's lease; if negative, time since it expired.", func(v *view) float64 { return v.cluster.Lease.Seconds() }),
 		own("troupe_cluster_standstill_seconds", "How long this node has moved no records because it has no lease; else 0.",
 			func(v *view) float64 { return v.cluster.Standstill.Lasted.Seconds() }),
 		metric{name: "troupe_cluster_standstill_info", extra: []string{"state", "reason", "coordinator"},
@@ -357,20 +357,20 @@ func table() []metric {
 		own("troupe_cluster_leading", "1 on the node that leads, else 0.", func(v *view) float64 { return oneIf(v.cluster.Leads) }),
 		own("troupe_cluster_assignments", "Connector instances and tasks that the assignment log gives to this node.", func(v *view) float64 { return float64(v.cluster.Held) }),
 		ownTotal("troupe_cluster_leader_terms_total", "Terms of leadership that this node began.", func(v *view) float64 { return float64(v.cluster.Terms) }),
-		ownTotal("troupe_cluster_evictions_total", "Nodes that this one took out of the group since gossip had lost them.", func(v *view) float64 { return float64(v.cluster.Evictions) }),
-		ownTotal("troupe_cluster_evicted_total", "Times that this node was taken out of the group, and came back.", func(v *view) float64 { return float64(v.cluster.Evicted) }),
-		ownTotal("troupe_cluster_moves_total", "Connector instances and tasks that this node, leading, gave to another node than before, for whatever reason.", func(v *view) float64 { return float64(v.cluster.Moves) }),
+		ownTotal("troupe_cluster_evictions_total", "Nodes that this node evicted because gossip could not reach them.", func(v *view) float64 { return float64(v.cluster.Evictions) }),
+		ownTotal("troupe_cluster_evicted_total", "Times that this node was evicted from the group and rejoined.", func(v *view) float64 { return float64(v.cluster.Evicted) }),
+		ownTotal("troupe_cluster_moves_total", "Connector instances and tasks that this node, as leader, moved to another node.", func(v *view) float64 { return float64(v.cluster.Moves) }),
 	)
 	add("", ofConnector, ownTotal("troupe_connector_restarts_total", "Restarts of the connector instance by its supervisor.", func(v *view) float64 { return float64(v.conn.Restarts.Load()) }))
 	add("", ofTask,
 		ownTotal("troupe_task_restarts_total", "Restarts of the task on this node, after a failure or a lost lease.",
 			func(v *view) float64 { return float64(v.task.Metrics.Restarts.Load()) }),
-		ownTotal("troupe_task_failures_total", "Times that the supervisor gave the task up as failed.", func(v *view) float64 { return float64(v.task.Metrics.Failed.Load()) }),
+		ownTotal("troupe_task_failures_total", "Times that the supervisor marked the task as failed.", func(v *view) float64 { return float64(v.task.Metrics.Failed.Load()) }),
 		own("troupe_task_restart_backoff_ms", "Delay before the last restart, in milliseconds.", func(v *view) float64 { return float64(v.task.Metrics.BackoffMs.Load()) }),
 		own("troupe_task_restart_backoff_seconds", "Delay before the last restart.",
 			func(v *view) float64 { return float64(v.task.Metrics.BackoffMs.Load()) / 1e3 }),
-		ownTotal("troupe_task_abandoned_calls_total", "Calls into the plugin that did not return in time and were left behind.", func(v *view) float64 { return float64(v.task.Metrics.Abandoned.Load()) }),
-		own("troupe_task_stalled", "1 while records are in flight and none has got done for task.stall.timeout.ms, else 0.", func(v *view) float64 { return oneIf(v.task.Metrics.StalledSince.Load() > 0) }),
+		ownTotal("troupe_task_abandoned_calls_total", "Calls into the plugin that did not return in time and were abandoned.", func(v *view) float64 { return float64(v.task.Metrics.Abandoned.Load()) }),
+		own("troupe_task_stalled", "1 while records are in flight and none has completed for task.stall.timeout.ms, else 0.", func(v *view) float64 { return oneIf(v.task.Metrics.StalledSince.Load() > 0) }),
 		own("troupe_task_plugin_goroutines", "Goroutines that the plugin has started and that still run.", func(v *view) float64 { return float64(v.task.Metrics.Goroutines.Load()) }),
 		own("troupe_task_mailbox_batches", "Batches that wait in the mailboxes between two stages.", func(v *view) float64 { return float64(v.task.Metrics.Mailbox.Load()) }),
 		own("troupe_task_credit_used_bytes", "Part of task.buffer.bytes that is in use.", func(v *view) float64 { return float64(v.task.Metrics.Credit.Load()) }),

@@ -11,16 +11,16 @@ func nodeTraffic() []metric {
 	both := func(attr, help string, i int) []metric {
 		total := row(attr+"-total", help+".", func(v *view) float64 { return float64(v.node.total(i)) })
 		total.count = true
-		return []metric{row(attr+"-rate", help+", a second over the window.", func(v *view) float64 { return v.node.rate(i) }), total}
+		return []metric{row(attr+"-rate", help+", per second over the window.", func(v *view) float64 { return v.node.rate(i) }), total}
 	}
 	out := []metric{row("connection-count", "Connections of the node's own clients to brokers.", func(v *view) float64 { return float64(v.cfg.Traffic.Connections.Load()) })}
 	for _, r := range [][]metric{
 		both("incoming-byte", "Bytes that the node's own clients have read", nBytesIn),
 		both("outgoing-byte", "Bytes that the node's own clients have written", nBytesOut),
 		both("request", "Requests of the node's own clients", nRequests),
-		both("response", "Answers to the node's own clients", nResponses),
-		both("network-io", "Requests and answers of the node's own clients", nNetworkIO),
-		both("successful-authentication", "Connections that brokers let in", nLetIn),
+		both("response", "Responses to the node's own clients", nResponses),
+		both("network-io", "Requests and responses of the node's own clients", nNetworkIO),
+		both("successful-authentication", "Connections that brokers accepted", nLetIn),
 		both("failed-authentication", "Connections that were made and failed before the first request, as when the login is refused", nTurnedAway),
 	} {
 		out = append(out, r...)
