@@ -38,6 +38,8 @@ type TaskReport struct {
 	LagRecords    *int64   `json:"lag_records"`           // of a sink; nil: it isn't known
 	LagSeconds    *float64 `json:"lag_seconds"`           // age of the oldest record that is not put
 	NewestSeconds *float64 `json:"newest_record_seconds"` // of a source: age of the newest record
+	// TopicLags is LagRecords by topic, for a sink that may read several topics.
+	TopicLags map[string]int64 `json:"lag_records_by_topic,omitempty"`
 
 	Failures  []FailureReport `json:"failures"`
 	RestartAt *time.Time      `json:"restart_at"`
@@ -83,6 +85,7 @@ type PartitionLag struct {
 // Watcher is what REST may ask of a running cluster beside Kafka Connect's interface. Its
 // methods may be called from any goroutine.
 type Watcher interface {
+	Charts
 	// Reports gathers the reports of all nodes that answer; silent are the others.
 	Reports(ctx context.Context, connector string) (reports []TaskReport, silent []string, err error)
 	// OwnReports are those of this node.

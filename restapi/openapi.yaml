@@ -619,6 +619,114 @@ paths:
           $ref: '#/components/responses/Failure'
         '503':
           $ref: '#/components/responses/Unavailable'
+  /connectors/{connector}/series:
+    parameters:
+    - $ref: '#/components/parameters/connector'
+    get:
+      operationId: getSeries
+      tags:
+      - connectors
+      summary: Throughput, lag and errors of a connector in the last hour
+      description: 240 values of 15 seconds each, with marks for restarts and configuration changes.
+      responses:
+        '200':
+          description: The series.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Series'
+        '404':
+          $ref: '#/components/responses/NotFound'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
+  /series:
+    get:
+      operationId: getSparklines
+      tags:
+      - connectors
+      summary: Recent throughput of all connectors
+      description: At most 30 values for each connector. A connector without a known value is omitted.
+      parameters:
+      - name: minutes
+        in: query
+        description: How far back the series reach.
+        schema:
+          type: integer
+          minimum: 1
+          maximum: 60
+          default: 15
+      responses:
+        '200':
+          description: The series by connector.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Sparklines'
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
+  /flow:
+    get:
+      operationId: getFlow
+      tags:
+      - connectors
+      summary: The graph of connectors and topics
+      description: Sources, topics, sinks and dead letter queues, with current rates and lag.
+      responses:
+        '200':
+          description: The graph.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Flow'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
+  /cluster/series:
+    get:
+      operationId: getSeriesSince
+      tags:
+      - internal
+      summary: Between the nodes of a cluster
+      description: Returns the samples that the calling node lacks. The request must be signed.
+      parameters:
+      - name: have
+        in: query
+        required: true
+        description: A JSON object with the last step that the caller has of each origin.
+        schema:
+          type: string
+      responses:
+        '200':
+          description: The missing samples, by the process that took them.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SeriesDeltas'
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '403':
+          $ref: '#/components/responses/Forbidden'
+        '404':
+          $ref: '#/components/responses/NotFound'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
   /connectors/{connector}/audit:
     parameters:
     - $ref: '#/components/parameters/connector'
@@ -1720,6 +1828,97 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/PartitionLag'
+    SeriesValues:
+      type: array
+      description: Value i covers step seconds from start + i * step. Null means unknown.
+      items:
+        type: [number, 'null']
+    Series:
+      type: object
+      required: [name, start, step, records_per_second, lag_records, errors, marks, silent_nodes]
+      properties:
+        name: {type: string}
+        start: {type: integer, description: Unix time in seconds.}
+        step: {type: integer, description: Seconds.}
+        records_per_second: {$ref: '#/components/schemas/SeriesValues'}
+        lag_records: {$ref: '#/components/schemas/SeriesValues'}
+        errors: {$ref: '#/components/schemas/SeriesValues'}
+        marks:
+          type: array
+          items:
+            type: object
+            required: [at, what]
+            properties:
+              at: {type: integer, description: Unix time in seconds.}
+              what:
+                enum: [created, changed, deleted, paused, resumed, stopped, restarted, failed, moved]
+              task: {type: integer}
+              user: {type: string}
+              settings: {type: string, description: The names of the changed settings.}
+              node: {type: string, description: The destination of a move.}
+        silent_nodes: {type: array, items: {type: string}}
+    Sparklines:
+      type: object
+      required: [start, step, connectors, silent_nodes]
+      properties:
+        start: {type: integer, description: Unix time in seconds.}
+        step: {type: integer, description: Seconds.}
+        connectors:
+          type: object
+          additionalProperties:
+            type: object
+            required: [records_per_second]
+            properties:
+              records_per_second: {$ref: '#/components/schemas/SeriesValues'}
+        silent_nodes: {type: array, items: {type: string}}
+    SeriesDeltas:
+      type: array
+      items:
+        type: object
+        required: [origin, after, through]
+        properties:
+          origin: {type: string}
+          after: {type: integer}
+          through: {type: integer}
+          tracks: {type: object}
+    Flow:
+      type: object
+      description: A rate or a lag of null is unknown.
+      required: [connectors, topics, edges, silent_nodes]
+      properties:
+        connectors:
+          type: array
+          items:
+            type: object
+            required: [name, type, class, records_per_second, lag_records]
+            properties:
+              name: {type: string}
+              type: {enum: [source, sink, unknown]}
+              class: {type: string}
+              pattern: {type: string, description: The setting topics.regex.}
+              records_per_second: {type: [number, 'null']}
+              lag_records: {type: [integer, 'null']}
+        topics:
+          type: array
+          items:
+            type: object
+            required: [name, records_per_second]
+            properties:
+              name: {type: string}
+              records_per_second: {type: [number, 'null'], description: Written by the connectors of the graph.}
+        edges:
+          type: array
+          items:
+            type: object
+            required: [connector, topic, kind, active, records_per_second, lag_records]
+            properties:
+              connector: {type: string}
+              topic: {type: string}
+              kind: {enum: [writes, reads, dead_letters]}
+              active: {type: boolean, description: False if no record is known to have passed.}
+              records_per_second: {type: [number, 'null']}
+              lag_records: {type: [integer, 'null']}
+        silent_nodes: {type: array, items: {type: string}}
     Audit:
       type: object
       required:
@@ -2041,6 +2240,11 @@ components:
         connector:
           type: string
           description: Left out within an object by connector.
+        lag_records_by_topic:
+          type: object
+          description: Only for a sink that may read several topics.
+          additionalProperties:
+            type: integer
         id:
           type: integer
         node:

@@ -16,6 +16,8 @@ type Lag struct {
 	mu    sync.Mutex
 	parts map[connectors.TopicPartition]*partitionState
 	asked time.Time // when the lag was last read
+	// sampled permits one listing of the ends; see [Lag.Sample].
+	sampled bool
 }
 
 // partitionState is the state of one partition. Offsets are one past the last.
@@ -113,6 +115,33 @@ func (l *Lag) Total() (records *int64, seconds *float64) {
 		sum.Add(p.Records, p.Seconds)
 	}
 	return sum.Records, sum.Seconds
+}
+
+// ByTopic returns the lag in records of each topic, or nil if it is unknown for any partition or there is none.
+func (l *Lag) ByTopic() (out map[string]int64) {
+	for _, p := range l.Partitions() {
+		if p.Records == nil {
+			return nil
+		}
+		if out == nil {
+			out = make(map[string]int64)
+		}
+		out[p.Topic] += *p.Records
+	}
+	return out
+}
+
+// Sample returns the lag in records for a periodic reader. Unlike [Lag.Total] it does not make the lag
+// [Lag.Wanted]: a paused task lists its ends only once for the next sample, and never reads a record for its age.
+func (l *Lag) Sample() (records int64, partitions int, known bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.sampled, known = true, true
+	for _, b := range l.parts {
+		known = known && b.put >= 0 && time.Since(b.confirmed) < endsExpiry
+		records += max(0, b.end-b.put)
+	}
+	return records, len(l.parts), known
 }
 
 // LagSum adds up the lags of partitions or tasks. A total is nil if nothing was added or any part of it was nil.
@@ -255,6 +284,7 @@ func (l *Lag) DueForListing(polling, mayList bool) []connectors.TopicPartition {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
+	mayList, l.sampled = mayList || l.sampled, false
 	var due []connectors.TopicPartition
 	for tp, b := range l.parts {
 		switch {

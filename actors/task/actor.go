@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/troupeio/troupe/actors/lease"
+	"github.com/troupeio/troupe/actors/pipeline"
 	"github.com/troupeio/troupe/actors/stats"
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/connectors"
@@ -187,6 +188,9 @@ func (a *taskActor) Ended(c actor.Context, failure error) {
 // reportFailure records a failure and its verdict in the metrics, the history, the log and the status.
 func (a *taskActor) reportFailure(failure error, v supervise.Verdict) {
 	c, cause := &a.common, supervise.Cause(failure)
+	if !errors.As(failure, new(*pipeline.PoisonError)) {
+		c.Metrics.RunFailures.Add(1)
+	}
 	if !v.Restart {
 		c.Metrics.Failed.Add(1)
 		c.History.RunEnded(failure, time.Time{})

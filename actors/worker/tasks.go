@@ -48,6 +48,9 @@ func (w *Worker) taskProps(id connectors.TaskID, want WantedTask, throttle *flow
 		}
 	}
 	w.metrics.Store(id, info)
+	if w.TaskCreated != nil {
+		w.TaskCreated(id.Connector, info.Metrics)
+	}
 	w.Totals.TaskStarts.Add(1)
 	b := &builder{w: w, id: id, want: want, info: info, plugin: p}
 	common.LeaseCause, common.CarriedRestarts = w.LeaseCause, w.placesOf(id.Connector, want.Connector).restartsOf(id.Task)

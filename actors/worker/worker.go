@@ -15,6 +15,7 @@ import (
 	"github.com/troupeio/troupe/actors/flow"
 	"github.com/troupeio/troupe/actors/lease"
 	"github.com/troupeio/troupe/actors/source"
+	"github.com/troupeio/troupe/actors/stats"
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/connectors"
@@ -75,6 +76,8 @@ type Config struct {
 	// ExactlyOnce has source tasks write their records and offsets in transactions; nil: they
 	// deliver at least once.
 	ExactlyOnce *ExactlyOnce
+	// TaskCreated, if not nil, is called with the metrics of each new task. It must not block.
+	TaskCreated func(connector string, m *stats.Metrics)
 	// Done hears how far the tasks are; nil: the worker runs until it is told to stop.
 	Done task.DoneListener
 	Log  *slog.Logger

@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/herder"
 	"github.com/troupeio/troupe/cluster/plugins"
+	"github.com/troupeio/troupe/cluster/series"
 	"github.com/troupeio/troupe/cluster/store"
 	"github.com/troupeio/troupe/connectors"
 )
@@ -28,6 +29,9 @@ type Options struct {
 	History  *store.Events
 	Plugins  *plugins.Catalog
 	Local    Local
+	Series   *series.Store
+	// SeriesPeers is nil on a worker without a cluster.
+	SeriesPeers series.Peers
 	// Cluster and Peers are nil on a worker without a cluster.
 	Cluster Cluster
 	Peers   cluster.Peers

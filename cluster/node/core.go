@@ -26,6 +26,7 @@ import (
 	"github.com/troupeio/troupe/cluster/herder"
 	"github.com/troupeio/troupe/cluster/inspect"
 	"github.com/troupeio/troupe/cluster/plugins"
+	"github.com/troupeio/troupe/cluster/series"
 	"github.com/troupeio/troupe/cluster/status"
 	"github.com/troupeio/troupe/cluster/store"
 	"github.com/troupeio/troupe/codec/configdef"
@@ -46,6 +47,7 @@ type Core struct {
 	server  cluster.ServerInfo // set before the worker runs anything
 	herder  *herder.Herder
 	worker  *worker.Worker
+	sampler *series.Sampler
 	system  *actor.ActorSystem
 	pid     *actor.PID
 	member  *member       // nil without a cluster
@@ -78,6 +80,7 @@ func (n *Node) Start(ctx context.Context) (_ *Core, err error) {
 		}
 	}
 	states := telemetry.NewStates(recorder)
+	c.sampler = series.NewSampler(n.series)
 	c.worker = worker.New(n.workerConfig(c, states))
 	c.herder = herder.New(n.herderOptions(c, recorder))
 	c.stores.configs.Listen(c.herder.ConfigListener())
@@ -110,6 +113,7 @@ func (n *Node) Start(ctx context.Context) (_ *Core, err error) {
 		co.Start(c.member.group, c.toWorker, c.herder.ReconcileAll)
 	}
 	c.herder.Start(c.server)
+	n.startSeries(c)
 	c.Services = n.services(c, local{c.worker, states, rates, n.Plugins.Resolver.Hide})
 	c.Metrics = n.metricsHandler(ctx, c, c.worker, states, deadLetters, co)
 	return c, nil
@@ -148,8 +152,9 @@ func (n *Node) services(c *Core, l local) cluster.Services {
 	o := inspect.Options{Node: n.Worker, WorkerID: n.Worker, Herder: c.herder, Configs: c.stores.configs,
 		Offsets: c.stores.offsets, History: c.stores.history, Plugins: n.Plugins, Local: l,
 		Log: n.Logs.Logger(telemetry.LogHerder)}
+	o.Series = n.series
 	if k := c.member; k != nil {
-		o.Node, o.Cluster, o.Peers = k.who.id, k.co, k.peers
+		o.Node, o.Cluster, o.Peers, o.SeriesPeers = k.who.id, k.co, k.peers, k.peers
 		s.Nodes, s.Keys = nodes{k.co, c.herder}, k.keys
 	}
 	s.Watcher = inspect.New(o)
@@ -183,6 +188,7 @@ func (n *Node) workerConfig(core *Core, listener worker.Listener) worker.Config 
 		FlushInterval: s.FlushInterval, FlushTimeout: s.FlushTimeout, StallTimeout: s.Millis("task.stall.timeout.ms"),
 		Budget: v.Long("task.buffer.bytes"), NodeBuffer: flow.NewNodeBuffer(nodeBufferSize(v)),
 		TopicCreation: s.TopicCreation, StartTogether: startTogether, StaticMembers: !n.standalone(), ClientPlugins: n.ClientPlugins}
+	c.TaskCreated = core.sampler.Add
 	if k := core.member; k != nil {
 		c.Lease, c.LeaseCause = k.co.Gate, k.co.Lease().Cause
 		c.CanReadTypedLetters, c.CanShareDirectories = k.canReadTypedLetters, k.canShareDirectories

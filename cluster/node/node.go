@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/cluster/finish"
 	"github.com/troupeio/troupe/cluster/membership"
 	"github.com/troupeio/troupe/cluster/plugins"
+	"github.com/troupeio/troupe/cluster/series"
 	"github.com/troupeio/troupe/cluster/workerconfig"
 	"github.com/troupeio/troupe/internal/clientplugin"
 )
@@ -53,6 +54,7 @@ type Options struct {
 // Peers sends requests to other nodes.
 type Peers interface {
 	cluster.Peers
+	series.Peers
 	// Who asks for the node id and the boot ids of whoever answers at a URL.
 	Who(ctx context.Context, url string) (id string, boots []string, err error)
 	Close()
@@ -63,6 +65,7 @@ type Node struct {
 	Options
 	traffic kafkaclient.Traffic // of the node's own clients
 	lives   *lives              // nil before the first core, and when they can't be kept
+	series  *series.Store       // outlives the cores
 }
 
 // New returns a node that has not started.
@@ -70,7 +73,7 @@ func New(o Options) *Node {
 	if o.Settings.Mode == workerconfig.Standalone {
 		o.Alone = true
 	}
-	return &Node{Options: o}
+	return &Node{Options: o, series: series.NewStore()}
 }
 
 func (n *Node) standalone() bool { return n.Settings.Mode == workerconfig.Standalone }

@@ -63,6 +63,9 @@ func (h local) report(t *worker.TaskInfo, now time.Time) cluster.TaskReport {
 	case connectors.SinkKind:
 		r.Partitions = int(m.Partitions.Load())
 		r.LagRecords, r.LagSeconds = m.Lag.Total()
+		if topics := t.Config["topics"]; strings.TrimSpace(topics) == "" || strings.ContainsAny(topics, ",$") {
+			r.TopicLags = m.Lag.ByTopic()
+		}
 	case connectors.SourceKind:
 		if ms := m.Newest.Load(); ms > 0 {
 			seconds := max(0, now.Sub(time.UnixMilli(ms)).Seconds())

@@ -114,7 +114,11 @@ func (e *Events) add(connector string, ev Event, read bool) {
 		}
 	}
 	if all = append(all, ev); len(all) > keptEvents {
-		all = append(all[:0:0], all[len(all)-keptEvents:]...)
+		// A restart loop must not push out the recent change that caused it.
+		oldest := max(0, slices.IndexFunc(all[:keptEvents/2], func(old Event) bool {
+			return old.What != Changed || ev.At.Sub(old.At) > time.Hour
+		}))
+		all = slices.Delete(all, oldest, oldest+1)
 	}
 	e.of[connector] = all
 	for c := range e.followers {

@@ -52,16 +52,17 @@ var walls = map[string]map[string]string{
 	},
 
 	"cluster": {
-		"cluster":             "store placement",
+		"cluster":             "store placement series",
 		"cluster/assign":      "store placement",
 		"cluster/plugins":     ". store placement",
 		"cluster/status":      ". store placement plugins group",
 		"cluster/decide":      "store placement assign group",
 		"cluster/coordinator": ". store placement plugins status decide assign group txsupport",
 		"cluster/herder":      ". store placement plugins status assign",
-		"cluster/inspect":     ". store placement plugins herder",
+		"cluster/inspect":     ". store placement plugins herder series",
+		"cluster/series":      "",
 		"cluster/placement":   "",
-		"restapi":             ". store workerconfig",
+		"restapi":             ". store workerconfig series",
 	},
 }
 
