@@ -97,6 +97,8 @@ type Watcher interface {
 	Audit(ctx context.Context, name string) ([]PartitionAccount, error)
 	Events(ctx context.Context, name string) ([]Event, error)
 	Explain(ctx context.Context, name string) (Explanation, error)
+	// Revisions returns the last configurations of a connector, also of a deleted one, oldest first.
+	Revisions(ctx context.Context, name string) ([]store.Revision, error)
 	// Follow is [store.Events.Follow].
 	Follow(ctx context.Context) (events <-chan *Event, stop func(), err error)
 	// Errors are those of the last day, of all connectors.

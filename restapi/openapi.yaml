@@ -643,6 +643,30 @@ paths:
           $ref: '#/components/responses/Failure'
         '503':
           $ref: '#/components/responses/Unavailable'
+  /connectors/{connector}/history:
+    parameters:
+    - $ref: '#/components/parameters/connector'
+    get:
+      operationId: getHistory
+      tags:
+      - connectors
+      summary: The last 20 configurations of a connector
+      description: Newest first, also after the connector was deleted. The status is 503 if the worker runs without history.
+      responses:
+        '200':
+          description: The revisions.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/History'
+        '404':
+          $ref: '#/components/responses/NotFound'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
   /series:
     get:
       operationId: getSparklines
@@ -1828,6 +1852,23 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/PartitionLag'
+    History:
+      type: object
+      required: [name, revisions]
+      properties:
+        name: {type: string}
+        revisions:
+          type: array
+          items:
+            type: object
+            required: [revision, at, deleted]
+            properties:
+              revision: {type: integer}
+              at: {type: string, format: date-time}
+              user: {type: string}
+              from: {type: string, description: The address of the client.}
+              deleted: {type: boolean, description: A deletion has no configuration.}
+              config: {type: object, additionalProperties: {type: string}}
     SeriesValues:
       type: array
       description: Value i covers step seconds from start + i * step. Null means unknown.

@@ -77,6 +77,7 @@ func (a *api) routes() []route {
 		get("/connectors/{connector}/events", a.watch.events),
 		get("/connectors/{connector}/explain", a.watch.explain),
 		get("/connectors/{connector}/series", a.watch.series),
+		get("/connectors/{connector}/history", a.watch.history),
 		get("/series", a.watch.sparklines),
 		get("/flow", a.watch.flow),
 		get("/cluster/series", a.seriesSince),

@@ -13,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/actors/worker"
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/herder"
+	"github.com/troupeio/troupe/cluster/history"
 	"github.com/troupeio/troupe/cluster/plugins"
 	"github.com/troupeio/troupe/cluster/series"
 	"github.com/troupeio/troupe/cluster/store"
@@ -30,6 +31,8 @@ type Options struct {
 	Plugins  *plugins.Catalog
 	Local    Local
 	Series   *series.Store
+	// Revisions is nil if the configuration history is turned off.
+	Revisions *history.History
 	// SeriesPeers is nil on a worker without a cluster.
 	SeriesPeers series.Peers
 	// Cluster and Peers are nil on a worker without a cluster.

@@ -24,6 +24,7 @@ import (
 	"github.com/troupeio/troupe/cluster/coordinator"
 	"github.com/troupeio/troupe/cluster/finish"
 	"github.com/troupeio/troupe/cluster/herder"
+	"github.com/troupeio/troupe/cluster/history"
 	"github.com/troupeio/troupe/cluster/inspect"
 	"github.com/troupeio/troupe/cluster/plugins"
 	"github.com/troupeio/troupe/cluster/series"
@@ -48,6 +49,7 @@ type Core struct {
 	herder  *herder.Herder
 	worker  *worker.Worker
 	sampler *series.Sampler
+	history *history.History // nil: turned off
 	system  *actor.ActorSystem
 	pid     *actor.PID
 	member  *member       // nil without a cluster
@@ -72,6 +74,7 @@ func (n *Node) Start(ctx context.Context) (_ *Core, err error) {
 	if err := n.newStores(c, client); err != nil {
 		return nil, err
 	}
+	c.history = n.newHistory(c, client)
 	recorder := status.New(status.Options{WorkerID: n.Worker, Configs: c.stores.configs, Statuses: c.stores.statuses,
 		History: c.stores.history, Plugins: n.Plugins, TopicTracking: n.Settings.TopicTracking, Changed: n.changed()})
 	if !n.Alone {
@@ -114,6 +117,7 @@ func (n *Node) Start(ctx context.Context) (_ *Core, err error) {
 	}
 	c.herder.Start(c.server)
 	n.startSeries(c)
+	c.startHistory()
 	c.Services = n.services(c, local{c.worker, states, rates, n.Plugins.Resolver.Hide})
 	c.Metrics = n.metricsHandler(ctx, c, c.worker, states, deadLetters, co)
 	return c, nil
@@ -152,7 +156,7 @@ func (n *Node) services(c *Core, l local) cluster.Services {
 	o := inspect.Options{Node: n.Worker, WorkerID: n.Worker, Herder: c.herder, Configs: c.stores.configs,
 		Offsets: c.stores.offsets, History: c.stores.history, Plugins: n.Plugins, Local: l,
 		Log: n.Logs.Logger(telemetry.LogHerder)}
-	o.Series = n.series
+	o.Series, o.Revisions = n.series, c.history
 	if k := c.member; k != nil {
 		o.Node, o.Cluster, o.Peers, o.SeriesPeers = k.who.id, k.co, k.peers, k.peers
 		s.Nodes, s.Keys = nodes{k.co, c.herder}, k.keys

@@ -25,6 +25,7 @@ type stores struct {
 	configs interface {
 		store.Configs
 		Listen(store.Listener)
+		Observe(store.ConfigObserver)
 	}
 	offsets  store.Offsets
 	statuses store.Statuses

@@ -15,7 +15,7 @@ import (
 )
 
 // Topics are the internal topics of a distributed worker.
-type Topics struct{ Configs, Offsets, Statuses, Assignments store.Topic }
+type Topics struct{ Configs, Offsets, Statuses, Assignments, History store.Topic }
 
 // InternalTopics returns the internal topics that a worker's settings describe.
 func InternalTopics(s *workerconfig.Settings) Topics {
@@ -32,6 +32,8 @@ func InternalTopics(s *workerconfig.Settings) Topics {
 		Statuses: store.StatusTopic(v.String("status.storage.topic"), int32(v.Int("status.storage.partitions")), replicas("status.storage.replication.factor"),
 			topicSettings(s, "status.storage.")),
 		Assignments: store.AssignmentTopic(cmp.Or(s.Props["assignment.storage.topic"], s.Props["group.id"]+"-assignments"), ofLog, topicSettings(s, "assignment.storage.")),
+		History: store.HistoryTopic(s.HistoryTopic(), replicas("config.storage.replication.factor"),
+			topicSettings(s, "config.storage.")),
 	}
 }
 
@@ -44,7 +46,16 @@ func CreateTopics(ctx context.Context, s *workerconfig.Settings, log *slog.Logge
 	}
 	client := func(extra ...kgo.Opt) (*kgo.Client, error) { return kgo.NewClient(slices.Concat(opts, extra)...) }
 	t := InternalTopics(s)
-	return store.Create(ctx, store.Options{Client: client, Log: log}, []store.Topic{t.Offsets, t.Configs, t.Statuses, t.Assignments}, told)
+	o := store.Options{Client: client, Log: log}
+	if err := store.Create(ctx, o, []store.Topic{t.Offsets, t.Configs, t.Statuses, t.Assignments}, told); err != nil {
+		return err
+	}
+	if s.Values.Bool("config.history.enable") {
+		if err := store.Create(ctx, o, []store.Topic{t.History}, told); err != nil {
+			log.Warn("Workers will run without configuration history", "topic", t.History.Name, "error", err)
+		}
+	}
+	return nil
 }
 
 // topicSettings are the settings under a prefix that Kafka gets for the topic.

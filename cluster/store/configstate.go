@@ -26,7 +26,8 @@ type configState struct {
 	deferred map[string]map[int]map[string]string
 	changed  bool
 	events   []func(Listener)
-	live     bool // caught up: events are wanted
+	observer ConfigObserver // nil: none
+	live     bool           // caught up: events are wanted
 }
 
 func newConfigState(log *slog.Logger) *configState {
@@ -186,6 +187,7 @@ func (c *configState) applyTargetState(name string, value []byte, offset int64) 
 func (c *configState) applyConnector(name string, value []byte, offset int64) error {
 	if value == nil {
 		was := c.configured(name)
+		c.observe(name, nil, offset)
 		c.forget(name)
 		if was {
 			c.history.config(name, nil, nil, c.at, c.cause)
@@ -202,6 +204,7 @@ func (c *configState) applyConnector(name string, value []byte, offset int64) er
 		old = e.config
 	}
 	c.history.config(name, old, config, c.at, c.cause)
+	c.observe(name, config, offset)
 	m, _ := object(value) // it could be read
 	since, _ := sinceOf(m, offset)
 	c.change(name, func(e *entry) {

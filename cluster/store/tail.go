@@ -28,6 +28,12 @@ func (t *Tail) WaitFor(ctx context.Context, end int64) error {
 	return t.log.waitFor(ctx, []int64{end})
 }
 
+// Append writes records in order, and returns once they are durable.
+func (t *Tail) Append(ctx context.Context, recs ...*kgo.Record) error {
+	_, err := t.log.append(ctx, recs...)
+	return err
+}
+
 // AssignmentTopic is the topic of the assignment log; it has one partition.
 func AssignmentTopic(name string, replicas int16, settings map[string]string) Topic {
 	return Topic{Name: name, Setting: "assignment.storage.topic", Purpose: "assignments of connectors and tasks", Partitions: 1, Replicas: replicas, Settings: settings, Single: true}

@@ -20,6 +20,9 @@ var clusterKeys = []configdef.Key{
 			"the group.id followed by -assignments."},
 	{Name: "assignment.storage.replication.factor", Type: configdef.Short, Default: nil, Importance: configdef.Low, Group: "Troupe", Order: 25,
 		Doc: "Replication factor of the assignment topic when it is created. The default is config.storage.replication.factor."},
+	{Name: "config.history.topic", Type: configdef.String, Default: nil, Importance: configdef.Low, Group: "Troupe",
+		Order: 25, Doc: "The topic of the configuration history. It holds secrets and needs the same ACLs as the " +
+			"config topic. The default is config.storage.topic followed by -history."},
 	{Name: "gossip.enable", Type: configdef.Boolean, Default: "true", Importance: configdef.Low, Group: "Troupe", Order: 26,
 		Doc: "Detect failed nodes by gossip. Without it, a failed node is detected only when its group session " +
 			"expires (session.timeout.ms)."},

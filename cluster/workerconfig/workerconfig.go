@@ -67,6 +67,9 @@ var troupeKeys = []configdef.Key{
 		Validator: configdef.NullOr(configdef.AtLeast(65536))},
 	{Name: "rest.ui.enable", Type: configdef.Boolean, Default: "false", Importance: configdef.Medium, Group: "Troupe", Order: 16,
 		Doc: "Whether the REST listeners serve the web UI at /ui/."},
+	{Name: "config.history.enable", Type: configdef.Boolean, Default: "true", Importance: configdef.Low,
+		Group: "Troupe", Order: 16, Doc: "Keep the last 20 configurations of each connector for troupe history and " +
+			"troupe rollback, in config.history.topic or in a file next to offset.storage.file.filename."},
 	{Name: connectors.PreferSetting, Type: configdef.String, Default: nil, Importance: configdef.Low, Group: "Troupe", Order: 17,
 		Doc:       "native runs Troupe's own classes even where an installed jar of the same class would run by default. A connector can set it too.",
 		Validator: configdef.NullOr(configdef.OneOfAnyCase("native"))},
@@ -149,6 +152,11 @@ type Settings struct {
 // Millis returns a setting that is a number of milliseconds.
 func (s *Settings) Millis(name string) time.Duration {
 	return time.Duration(s.Values.Long(name)) * time.Millisecond
+}
+
+// HistoryTopic returns the name of a distributed worker's topic for the configuration history.
+func (s *Settings) HistoryTopic() string {
+	return strings.TrimSpace(orElse(s.Props["config.history.topic"], s.Values.String("config.storage.topic")+"-history"))
 }
 
 func orElse(v, other string) string {

@@ -32,6 +32,7 @@ func TestInternalTopicsByCommand(t *testing.T) {
 			w.WaitLog("Topic '" + topic + "' specified via the '")
 		}
 		file := harness.WriteProps(t, props)
+		all = append(all, props["config.storage.topic"]+"-history")
 		for _, says := range []string{"Created internal topic: ", "Internal topic already exists: "} {
 			p := harness.RunTroupe(t, nil, "internal-topics", "create", "--worker-config", file)
 			if code := p.WaitExit(harness.Timeout); code != 0 {
