@@ -224,6 +224,7 @@ func TestLagAndErrors(t *testing.T) {
 		if len(first.Lag.DueForListing(false, false)) != 1 {
 			t.Error("a paused task does not list its ends for the next sample")
 		}
+		work() // the ends expire
 		check(Value{Known: true})
 	})
 }
