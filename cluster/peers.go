@@ -126,6 +126,8 @@ type Peers interface {
 	Reports(ctx context.Context, url, connector string) ([]TaskReport, error)
 	// Members asks a node for its generation of the group and for the member ids that it counts as members.
 	Members(ctx context.Context, url string) (generation int32, members []string, err error)
+	// BrokenLinks asks a node to which nodes its own requests fail.
+	BrokenLinks(ctx context.Context, url string) ([]BrokenLink, error)
 	// Tap asks a node for the samples of its tasks of a connector.
 	Tap(ctx context.Context, url, connector string) (*Tapped, error)
 }

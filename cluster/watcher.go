@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/cluster/store"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // TaskReport is what the node that runs a task knows of it at present. Nodes tell it to each
@@ -24,6 +25,8 @@ type TaskReport struct {
 	StalledAt *time.Time `json:"stalled_since"`
 	// Waiting is the trace of a running task that waits. The status lacks it while Kafka takes no writes.
 	Waiting string `json:"waiting,omitempty"`
+	// Waits are the task's present waits, the most specific first. Unlike Waiting, they include those during its start.
+	Waits []WaitReport `json:"waits,omitempty"`
 
 	Rate     float64 `json:"records_per_second"`
 	Records  int64   `json:"records"` // written to Kafka, or put
@@ -33,6 +36,14 @@ type TaskReport struct {
 	Retries  int64   `json:"retries"`
 	Restarts int64   `json:"restarts"`
 	BatchMs  float64 `json:"batch_ms"` // average since the task came to the node
+
+	// Read counts the records that were polled or consumed. It is nil in the report of an earlier release, which also
+	// lacks Waits and the other fields of this group.
+	Read               *int64   `json:"read,omitempty"`
+	Filtered           int64    `json:"filtered"`
+	FilteredBy         []string `json:"filtered_by,omitempty"` // aliases of native transforms that dropped records
+	DeadLetterFailures int64    `json:"dead_letter_failures,omitempty"`
+	NoProgress         bool     `json:"no_progress,omitempty"` // no record was written since the last failure
 
 	Partitions    int      `json:"partitions,omitempty"`  // assigned to a sink task
 	LagRecords    *int64   `json:"lag_records"`           // of a sink; nil: it isn't known
@@ -70,6 +81,15 @@ type FailureReport struct {
 	Class     string    `json:"class,omitempty"`
 	Record    string    `json:"record,omitempty"`
 	Sample    string    `json:"sample,omitempty"`
+
+	Advice advice.Advice `json:"advice,omitzero"` // from the failure's origin
+}
+
+// WaitReport is one reason for which a task waits.
+type WaitReport struct {
+	Text   string        `json:"text"`
+	Since  time.Time     `json:"since"`
+	Advice advice.Advice `json:"advice,omitzero"`
 }
 
 // PartitionLag is how far a sink is behind in a partition.
@@ -96,9 +116,18 @@ type Watcher interface {
 	// Audit tells what became of the records of a connector.
 	Audit(ctx context.Context, name string) ([]PartitionAccount, error)
 	Events(ctx context.Context, name string) ([]Event, error)
+	// Explain diagnoses one connector.
 	Explain(ctx context.Context, name string) (Explanation, error)
 	// Revisions returns the last configurations of a connector, also of a deleted one, oldest first.
 	Revisions(ctx context.Context, name string) ([]store.Revision, error)
+	// ExplainAll diagnoses every connector from the results of Reports for all connectors.
+	ExplainAll(ctx context.Context, reports []TaskReport, silent []string) (map[string]*Explanation, error)
+	// FailedLag returns the lag of a failed sink, whose tasks cannot report it. It does not block, so the lag is nil
+	// until it has been measured. It is also nil for any other connector.
+	FailedLag(ctx context.Context, name string) (records *int64, seconds *float64)
+	// BrokenLinks returns the pairs of nodes between which requests fail. It probes the other nodes if its knowledge is
+	// old; wait selects whether it waits briefly for the result.
+	BrokenLinks(ctx context.Context, wait bool) []BrokenLink
 	// Follow is [store.Events.Follow].
 	Follow(ctx context.Context) (events <-chan *Event, stop func(), err error)
 	// Errors are those of the last day, of all connectors.

@@ -16,6 +16,7 @@ type clusterAPI struct {
 	runner     *runner
 	nodes      func(context.Context) (cluster.Nodes, error) // nil: there is no cluster
 	signer     *signer                                      // nil: there are no other nodes
+	watch      *watchAPI
 	standalone bool
 }
 
@@ -30,7 +31,7 @@ type ClusterView struct {
 	Unreachable []string   `json:"unreachable"`
 	Moves       []MoveView `json:"moves"`
 	// BrokenLinks are the pairs of nodes between which REST requests fail.
-	BrokenLinks []cluster.BrokenLink `json:"unreachable_nodes"`
+	BrokenLinks []cluster.BrokenLink `json:"unreachable_nodes,omitempty"`
 	// Standstill is set while the responding node has no lease.
 	Standstill *cluster.Standstill `json:"standstill,omitempty"`
 	// Units is absent with units=false. The server leaves it nil and streams the units after the other members.
@@ -140,7 +141,9 @@ func (a *clusterAPI) view(w http.ResponseWriter, r *request) {
 			return err
 		}
 		connector := r.query.Get("connector")
-		head := encode(viewOf(v, connector))
+		view := viewOf(v, connector)
+		view.BrokenLinks = a.watch.brokenLinks(ctx, r.query.Get("wait") != "false")
+		head := encode(view)
 		if r.query.Get("units") == "false" {
 			w.Header().Set("Content-Type", "application/json")
 			_, _ = w.Write(head)

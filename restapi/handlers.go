@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -128,12 +127,9 @@ func (a *herderAPI) list(w http.ResponseWriter, r *request) {
 			writeJSON(w, http.StatusOK, names)
 			return nil
 		}
-		var reports map[string][]cluster.TaskReport
-		var silent []string
-		if slices.Contains(expand, "metrics") {
-			if reports, silent, err = a.watch.metricsByConnector(ctx); err != nil {
-				return err
-			}
+		overview, err := a.watch.overview(ctx, expand)
+		if err != nil {
+			return err
 		}
 		out := make(map[string]ExpandedConnector)
 	next:
@@ -143,10 +139,11 @@ func (a *herderAPI) list(w http.ResponseWriter, r *request) {
 				switch e {
 				case "status":
 					s, err := herder.Status(ctx, name)
-					if err != nil {
+					if err == nil {
+						one.Status = statusOf(s)
+					} else if overview.health[name] == nil {
 						continue next // it has no status yet, or is gone
 					}
-					one.Status = statusOf(s)
 				case "info":
 					i, err := herder.Connector(ctx, name)
 					if err != nil {
@@ -154,7 +151,11 @@ func (a *herderAPI) list(w http.ResponseWriter, r *request) {
 					}
 					one.Info = infoOf(i)
 				case "metrics":
-					one.Metrics = metricsOf(reports[name], silent)
+					one.Metrics = overview.metrics(ctx, name)
+				case "health":
+					if one.Health = overview.health[name]; one.Health == nil {
+						continue next
+					}
 				}
 			}
 			out[name] = one

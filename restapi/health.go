@@ -18,7 +18,11 @@ func (a *herderAPI) checkHealth(r *request) cluster.Health {
 	if err != nil {
 		return cluster.Health{Status: "starting", Message: "Worker is still starting up."}
 	}
-	return herder.Health(ctx)
+	health := herder.Health(ctx)
+	for _, link := range a.watch.brokenLinks(ctx, true) {
+		health.Message += " Warning: " + link.String() + "."
+	}
+	return health
 }
 
 // health is the liveness check. It stays 200 during an outage of Kafka, which a restart would not end.

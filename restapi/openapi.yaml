@@ -107,7 +107,7 @@ paths:
       parameters:
       - name: expand
         in: query
-        description: '`status`, `info` and `metrics`; may be given several times. Other values are ignored.'
+        description: '`status`, `info`, `metrics` and `health`; may be given several times. Other values are ignored.'
         schema:
           type: array
           items:
@@ -116,7 +116,7 @@ paths:
         explode: true
       responses:
         '200':
-          description: Names without `expand`, else an object by name. A connector without a status yet is left out of `expand=status`.
+          description: Names without `expand`, else an object by name. A connector without a status yet is left out of `expand=status`, unless `health` is requested too.
           content:
             application/json:
               schema:
@@ -1289,6 +1289,12 @@ paths:
         schema:
           type: boolean
           default: true
+      - name: wait
+        in: query
+        description: '`false` responds without waiting up to 250 ms for a probe of the other nodes.'
+        schema:
+          type: boolean
+          default: true
       - name: connector
         in: query
         description: Only the units and moves of this connector.
@@ -2131,8 +2137,13 @@ components:
       - name
       - type
       - state
+      - health
+      - healthy
+      - cause
       - summary
       - reasons
+      - warnings
+      - dead_letters
       - silent_nodes
       properties:
         name:
@@ -2142,8 +2153,35 @@ components:
         state:
           type: string
           description: 'Of the worst reason: FAILED, RESTARTING, UNASSIGNED, STALLED, WAITING, STOPPED, PAUSED; else RUNNING.'
+        health:
+          $ref: '#/components/schemas/ConnectorHealth'
+        healthy:
+          type: boolean
+          description: True for RUNNING, THROTTLED, STARTING, PAUSED and STOPPED.
+        cause:
+          type: string
+          description: The cause code of the first reason, or none.
         summary:
           type: string
+          description: One line that begins with the cause.
+        warnings:
+          type: array
+          description: Settings that are probably mistakes. Empty in the list of all connectors.
+          items:
+            type: object
+            properties:
+              setting:
+                type: string
+              message:
+                type: string
+        dead_letters:
+          type:
+          - integer
+          - 'null'
+          description: Dead-letter records that await replay. Null without a queue, and until they are counted.
+        dead_letters_capped:
+          type: boolean
+          description: The count stopped early, so there may be more.
         reasons:
           type: array
           items:
@@ -2153,10 +2191,43 @@ components:
           items:
             type: string
           description: Nodes that have not answered.
+    ConnectorHealth:
+      type: string
+      description: The worst first.
+      enum: [FAILED, RESTARTING, UNASSIGNED, STALLED, WAITING, UNKNOWN, SKIPPING, FILTERING, STOPPED, PAUSED, STARTING, THROTTLED, RUNNING]
+    Cure:
+      type: object
+      required:
+      - text
+      properties:
+        text:
+          type: string
+        action:
+          type: string
+          description: Absent if the cure lies outside Troupe.
+          enum: [set, edit, restart, resume, replay, tap, logs, nodes]
+        settings:
+          type: object
+          description: For set, the settings to apply.
+          additionalProperties:
+            type: string
+        unset:
+          type: array
+          description: For set, the settings to remove.
+          items:
+            type: string
+        edit:
+          type: array
+          description: For edit, the settings whose values the user supplies.
+          items:
+            type: string
     Reason:
       type: object
       required:
       - state
+      - health
+      - cause
+      - cures
       - task
       - since
       - what
@@ -2167,7 +2238,20 @@ components:
       properties:
         state:
           type: string
-          description: As that of the explanation, or SKIPPING.
+          description: Like the state of the explanation, or SKIPPING.
+        health:
+          $ref: '#/components/schemas/ConnectorHealth'
+        cause:
+          type: string
+          description: A cause code, as in the metric troupe_connector_health.
+        stage:
+          type: string
+          description: The part at fault. One of connector, kafka, dlq, a converter's setting, or transforms.ALIAS.
+        cures:
+          type: array
+          description: Alternatives, the best first.
+          items:
+            $ref: '#/components/schemas/Cure'
         task:
           type:
           - integer
@@ -2221,6 +2305,12 @@ components:
         records:
           type: integer
           description: Written to Kafka or put since the task came to its node.
+        read:
+          type: integer
+          description: Polled or consumed. Tasks on nodes of earlier releases are missing from it.
+        filtered:
+          type: integer
+          description: Dropped by transforms.
         in_flight:
           type: integer
           description: Read and not written, or not committed.
@@ -2302,6 +2392,27 @@ components:
         waiting:
           type: string
           description: The trace of a running task that waits; left out otherwise.
+        waits:
+          type: array
+          description: The present waits, the most specific first, each with text, since and advice.
+          items:
+            type: object
+        read:
+          type: integer
+          description: Polled or consumed. Absent for a node of an earlier release.
+        filtered:
+          type: integer
+        filtered_by:
+          type: array
+          description: Aliases of the native transforms that have dropped records.
+          items:
+            type: string
+        dead_letter_failures:
+          type: integer
+          description: Skipped records that the dead letter queue did not accept.
+        no_progress:
+          type: boolean
+          description: The task has failed and has written no record since.
         stalled_since:
           type:
           - string
@@ -2614,6 +2725,8 @@ components:
           $ref: '#/components/schemas/ConnectorInfo'
         metrics:
           $ref: '#/components/schemas/Metrics'
+        health:
+          $ref: '#/components/schemas/Explanation'
     Offsets:
       type: object
       required:
@@ -2843,6 +2956,23 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/Node'
+        unreachable_nodes:
+          type: array
+          description: Pairs of nodes between which REST requests fail.
+          items:
+            type: object
+            properties:
+              from:
+                type: string
+              to:
+                type: string
+              url:
+                type: string
+              error:
+                type: string
+              since:
+                type: string
+                format: date-time
         unreachable:
           type: array
           description: Addresses of members that gossip does not reach from this node.

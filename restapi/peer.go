@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -255,10 +256,20 @@ func (c *Client) Reports(ctx context.Context, base, connector string) (out []clu
 	return out, err
 }
 
+// peerViewQuery asks for a node's view of the cluster without delay.
+const peerViewQuery = "units=false&wait=false"
+
+// BrokenLinks implements [cluster.Peers].
+func (c *Client) BrokenLinks(ctx context.Context, base string) ([]cluster.BrokenLink, error) {
+	var view ClusterView
+	err := c.get(ctx, base, "/cluster", peerViewQuery, &view)
+	return slices.DeleteFunc(view.BrokenLinks, func(l cluster.BrokenLink) bool { return l.From != view.Node }), err
+}
+
 // Members implements [cluster.Peers].
 func (c *Client) Members(ctx context.Context, base string) (generation int32, members []string, err error) {
 	var view ClusterView
-	if err := c.get(ctx, base, "/cluster", "units=false", &view); err != nil {
+	if err := c.get(ctx, base, "/cluster", peerViewQuery, &view); err != nil {
 		return 0, nil, err
 	}
 	for _, n := range view.Nodes {

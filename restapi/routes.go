@@ -26,7 +26,7 @@ func newAPI(serving context.Context, o Options, sign *signer, forward *forwarder
 		herder:  &herderAPI{runner: run, herder: o.Herder, plugins: o.Plugins, watch: watch},
 		plugins: &pluginAPI{runner: run, plugins: o.Plugins},
 		watch:   watch,
-		cluster: &clusterAPI{runner: run, nodes: o.Nodes, signer: sign, standalone: o.Standalone},
+		cluster: &clusterAPI{runner: run, nodes: o.Nodes, signer: sign, watch: watch, standalone: o.Standalone},
 		logs:    &logAPI{runner: run, loggers: o.Loggers, logs: o.Logs, herder: o.Herder},
 		metrics: o.Metrics,
 		hasPage: o.Page,

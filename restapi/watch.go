@@ -20,6 +20,8 @@ type watchAPI struct {
 type ConnectorMetrics struct {
 	Rate          float64              `json:"records_per_second"`
 	Records       int64                `json:"records"`
+	Read          int64                `json:"read"`
+	Filtered      int64                `json:"filtered"`
 	InFlight      int64                `json:"in_flight"`
 	Skipped       int64                `json:"skipped"`
 	Errors        int64                `json:"errors"`
@@ -40,6 +42,10 @@ func metricsOf(reports []cluster.TaskReport, silent []string) ConnectorMetrics {
 	for _, t := range reports {
 		b.Rate += t.Rate
 		b.Records += t.Records
+		if t.Read != nil {
+			b.Read += *t.Read
+		}
+		b.Filtered += t.Filtered
 		b.InFlight += t.InFlight
 		b.Skipped += t.Skipped
 		b.Errors += t.Errors
@@ -51,23 +57,6 @@ func metricsOf(reports []cluster.TaskReport, silent []string) ConnectorMetrics {
 		b.Tasks = append(b.Tasks, t)
 	}
 	return b
-}
-
-// metricsByConnector asks all nodes once for the reports of all tasks.
-func (a *watchAPI) metricsByConnector(ctx context.Context) (map[string][]cluster.TaskReport, []string, error) {
-	watcher, err := a.watch(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	reports, silent, err := watcher.Reports(ctx, "")
-	if err != nil {
-		return nil, nil, err
-	}
-	out := make(map[string][]cluster.TaskReport)
-	for _, r := range reports {
-		out[r.Connector] = append(out[r.Connector], r)
-	}
-	return out, silent, nil
 }
 
 // tell answers with what the watcher says.

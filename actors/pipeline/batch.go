@@ -5,6 +5,7 @@
 package pipeline
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -116,4 +117,22 @@ type Counters struct {
 	DLQRequests, DLQFailures                   atomic.Int64
 	LastError                                  atomic.Int64 // epoch ms
 	Filtered                                   atomic.Int64
+
+	droppers atomic.Pointer[[]string] // written by the transform stage alone
+}
+
+// countDrop counts a record that the transform with this alias has dropped.
+func (c *Counters) countDrop(alias string) {
+	if known := c.Droppers(); !slices.Contains(known, alias) {
+		c.droppers.Store(new(append(slices.Clip(known), alias)))
+	}
+	c.Filtered.Add(1)
+}
+
+// Droppers returns the aliases of the native transforms that have dropped records. Do not modify the result.
+func (c *Counters) Droppers() []string {
+	if known := c.droppers.Load(); known != nil {
+		return *known
+	}
+	return nil
 }

@@ -132,7 +132,7 @@ func (c *Chain) run(b *Batch, i, from int) (at, step int, err error) {
 			}
 			if !keep {
 				b.Drop(i, Filtered)
-				c.Errors.Counters.Filtered.Add(1)
+				c.Errors.Counters.countDrop(s.Alias)
 			}
 			if i == sampled {
 				c.show(b, step)
@@ -182,7 +182,7 @@ func (c *Chain) one(b *Batch, i, step int) (err error) {
 	keep, err := c.Steps[step].apply(rec)
 	if err == nil && !keep {
 		b.Drop(i, Filtered)
-		c.Errors.Counters.Filtered.Add(1)
+		c.Errors.Counters.countDrop(c.Steps[step].Alias)
 	}
 	return err
 }

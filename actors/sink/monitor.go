@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/actors/deadletter"
 	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/actors/task"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // monitor finds out why a sink waits for Kafka. Only the ticks of the run's waits use it.
@@ -21,6 +22,8 @@ type monitor struct {
 
 	idle task.StallTimer // without partitions, at all or of some topic
 	mute task.StallTimer // dead-letter records are not acknowledged
+
+	topics topicList
 }
 
 // checkWaits finds out what the sink waits for. It reports whether the task is idle.
@@ -53,8 +56,12 @@ func (r *monitor) checkWaits() bool {
 	case why:
 		ctx, cancel := context.WithTimeout(r.run.ReadContext(), task.KafkaPatience)
 		defer cancel()
-		if reason, known := r.whyIdle(ctx, parts, none); known {
-			r.run.Waits().SetSince(task.WaitKafka, reason, r.idle.Since())
+		reason, cures, known := r.whyNoTopics(ctx, parts)
+		if known && reason == "" && none {
+			reason, known = r.whyNoPartitions(ctx, parts)
+		}
+		if known {
+			r.run.Waits().SetWithAdvice(task.WaitKafka, reason, r.idle.Since(), cures)
 		}
 	case r.idle.Moving():
 		r.run.Waits().Set(task.WaitKafka, "")
@@ -85,18 +92,31 @@ func (r *monitor) checkDeadLetters(d *deadletter.Writer) {
 	}
 }
 
-// whyIdle says why the sink has no partitions, or not those of all its topics; "" when that
-// is as it should be. Without an answer of Kafka's nothing is known.
-func (r *monitor) whyIdle(ctx context.Context, parts *Parts, none bool) (reason string, known bool) {
-	missing, err := kafkaclient.Missing(ctx, r.member.client, parts.Topics...)
-	switch {
-	case len(missing) > 0:
-		return fmt.Sprintf("topic %s (setting topics) does not exist, and the brokers don't create it", strings.Join(missing, ", ")), true
-	case err != nil:
-		return "", false
-	case !none:
-		return "", true
+// whyNoTopics returns the wait for topics that do not exist, or "". known is false if Kafka did not respond.
+func (r *monitor) whyNoTopics(ctx context.Context, parts *Parts) (reason string, a advice.Advice, known bool) {
+	if parts.Pattern != "" {
+		if len(r.member.client.GetConsumeTopics()) > 0 {
+			return "", a, true
+		}
+		existing, err := r.topics.get(ctx, r.member.client)
+		if err != nil {
+			return "", a, false
+		}
+		reason, a = unmatchedPattern(parts.Pattern, existing)
+		return reason, a, true
 	}
+	missing, err := kafkaclient.Missing(ctx, r.member.client, parts.Topics...)
+	if len(missing) == 0 {
+		return "", a, err == nil
+	}
+	existing, _ := r.topics.get(ctx, r.member.client) // without them there is no suggestion
+	reason, a = missingTopics(parts.Topics, missing, existing)
+	return reason, a, true
+}
+
+// whyNoPartitions returns why a task has no partitions of its existing topics, or "" if that is normal. known is
+// false if Kafka did not respond.
+func (r *monitor) whyNoPartitions(ctx context.Context, parts *Parts) (reason string, known bool) {
 	groups, err := kadm.NewClient(r.member.client).DescribeGroups(ctx, parts.Group)
 	if err != nil || groups[parts.Group].Err != nil {
 		return "", err == nil // it may not be allowed to ask

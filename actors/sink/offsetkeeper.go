@@ -47,7 +47,7 @@ func (r *putLoop) takeKeptOffsets(parts []connectors.TopicPartition) error {
 		case connectors.ClassOf(err) != connectors.Transient || supervise.Abandoned(err):
 			return connectors.Errorf("opening partitions: %w", err)
 		}
-		r.run.Waits().Set(task.WaitRetry, task.RetryReason("reading the offsets that the sink keeps", "", err))
+		r.run.Waits().SetRetry(task.WaitRetry, "reading the offsets that the sink keeps", "", err)
 		if err := r.waitToPut(putBackoff.Delay(n)); err != nil {
 			return err
 		}

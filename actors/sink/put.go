@@ -281,7 +281,7 @@ func (r *putLoop) putBatch(b *pipeline.Batch) error {
 		}
 		r.timeout, r.wake = 0, 0
 		r.rewind() // a commit during the wait must not pass what the plugin wants again
-		r.run.Waits().Set(task.WaitRetry, task.RetryReason("put", "with the same records", err))
+		r.run.Waits().SetRetry(task.WaitRetry, "put", "with the same records", err)
 		if err := r.waitToPut(d); err != nil {
 			return err
 		}

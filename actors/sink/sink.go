@@ -44,6 +44,7 @@ type Parts struct {
 	Errant *pipeline.Converters
 	// Topics are the configured topics; empty for a pattern.
 	Topics  []string
+	Pattern string                       // topics.regex
 	Contact *kafkaclient.Contact         // of the client; nil: nothing is known of its brokers
 	Plugins *kafkaclient.ConsumerPlugins // nil: none; closed by Release
 	// Release closes the transforms and converters that run outside of the worker; nil: there are none.

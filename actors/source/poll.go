@@ -59,7 +59,7 @@ func (r *sourceRun) pollLoop() error {
 			if r.boundaries != nil {
 				r.boundaries.take() // their batch does not come
 			}
-			r.run.Waits().Set(task.WaitRetry, task.RetryReason("polling", "", err))
+			r.run.Waits().SetRetry(task.WaitRetry, "polling", "", err)
 			retry.Sleep(r.run.ReadContext(), pollBackoff.Delay(failures))
 			failures++
 			continue

@@ -111,7 +111,7 @@ func (t *transacted) takeID(ctx context.Context) error {
 		}
 		class := kafkaclient.ClassOfOwn(err)
 		if class == connectors.Transient && ctx.Err() == nil {
-			t.src.run.Waits().Set(task.WaitTransaction, task.RetryReason("taking the transactional id", "", err))
+			t.src.run.Waits().SetRetry(task.WaitTransaction, "taking the transactional id", "", err)
 			if retry.Sleep(ctx, takeIDPause); ctx.Err() == nil {
 				continue
 			}

@@ -9,14 +9,37 @@ import (
 
 	"github.com/troupeio/troupe/actors/pipeline"
 	"github.com/troupeio/troupe/actors/supervise"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
-// History holds the recent failures of a task and the time of its next restart. It outlives the task's runs and is
-// safe for concurrent use.
+// History holds the recent failures of a task, the time of its next restart and its present waits. It outlives the
+// task's runs and is safe for concurrent use.
 type History struct {
-	mu   sync.Mutex
-	last []Failure
-	next time.Time
+	mu    sync.Mutex
+	last  []Failure
+	next  time.Time
+	waits []Wait
+}
+
+// Wait is one reason for which a task waits.
+type Wait struct {
+	Text   string
+	Since  time.Time
+	Advice advice.Advice
+}
+
+// SetWaits replaces the present waits. The caller must not modify them afterwards.
+func (h *History) SetWaits(waits []Wait) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.waits = waits
+}
+
+// Waits returns the present waits, the most specific first. Do not modify them.
+func (h *History) Waits() []Wait {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.waits
 }
 
 // Failure is one kind of failure, with its repetitions.
@@ -27,6 +50,7 @@ type Failure struct {
 	Exception string        // class of the cause, as Kafka Connect would name it
 	Text      string        // the cause
 	Setting   string        // the setting that the cause names, or ""
+	Advice    advice.Advice
 
 	// These fields are set only for the failure of a record.
 	Stage  pipeline.Stage
@@ -59,7 +83,8 @@ func ofRecord(r *pipeline.Report, then pipeline.Then) Failure {
 
 func ofError(err error, then pipeline.Then) Failure {
 	now := time.Now()
-	f := Failure{First: now, At: now, Count: 1, Then: then, Exception: supervise.CauseClass(err), Text: supervise.Cause(err)}
+	f := Failure{First: now, At: now, Count: 1, Then: then, Exception: supervise.CauseClass(err), Text: supervise.Cause(err),
+		Advice: advice.Of(err)}
 	if m := blamed.FindStringSubmatch(f.Text); m != nil {
 		f.Setting = m[1] + m[2]
 	}

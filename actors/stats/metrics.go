@@ -40,6 +40,20 @@ type Metrics struct {
 	Restarts, Failed, BackoffMs   atomic.Int64
 	Abandoned, Goroutines, Credit atomic.Int64
 	Mailbox                       atomic.Int64 // batches that are between two stages
+
+	finishedAtFailure atomic.Pointer[int64] // nil: the task has not failed
+}
+
+// finished returns the number of records that were written to Kafka or put.
+func (m *Metrics) finished() int64 { return m.Written.Load() + m.Sent.Load() }
+
+// MarkFailure notes that a run has ended with a failure.
+func (m *Metrics) MarkFailure() { m.finishedAtFailure.Store(new(m.finished())) }
+
+// NoProgress reports whether the task has failed and has written no record since.
+func (m *Metrics) NoProgress() bool {
+	at := m.finishedAtFailure.Load()
+	return at != nil && *at == m.finished()
 }
 
 // ResetLevels clears the gauges of a run that has ended.

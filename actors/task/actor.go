@@ -191,6 +191,7 @@ func (a *taskActor) reportFailure(failure error, v supervise.Verdict) {
 	if !errors.As(failure, new(*pipeline.PoisonError)) {
 		c.Metrics.RunFailures.Add(1)
 	}
+	c.Metrics.MarkFailure()
 	if !v.Restart {
 		c.Metrics.Failed.Add(1)
 		c.History.RunEnded(failure, time.Time{})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // Plugin is the life cycle of a task's plugin in one run. It keeps calls from overlapping: after a call was
@@ -155,6 +156,11 @@ func (c *PluginContext) Go(f func(context.Context) error) { c.goroutines.Go(f) }
 
 // Waiting implements [connectors.Waiter].
 func (c *PluginContext) Waiting(reason string) { c.waits.Set(waitPlugin, reason) }
+
+// WaitingWithAdvice serves [advice.Waiting].
+func (c *PluginContext) WaitingWithAdvice(reason string, a advice.Advice) {
+	c.waits.SetWithAdvice(waitPlugin, reason, time.Time{}, a)
+}
 
 // Wait refuses new goroutines of the plugin, and reports whether the running ones end within d.
 func (c *PluginContext) Wait(d time.Duration) bool { return c.goroutines.Wait(d) }

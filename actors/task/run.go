@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupeio/troupe/actors/flow"
 	"github.com/troupeio/troupe/actors/supervise"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // Run is the state that one run of any task has, from the start of its plugin to the stop. A source or sink adds
@@ -50,6 +51,7 @@ func NewRun(c Common, report func(event any)) *Run {
 	r.ctx, r.cancel = context.WithCancel(pprof.WithLabels(context.Background(), labels))
 	r.readCtx, r.stopReading = context.WithCancel(r.ctx)
 	r.waits = newWaits(c.Log, c.ID.Connector, func(trace string) { report(runWaiting{trace}) })
+	r.waits.history = c.History
 	r.plugin = Plugin{run: r, context: newPluginContext(r.readCtx, &r.common, r.waits, r.Fail)}
 	r.credit = Credit{run: r, bytes: flow.NewCredit(c.Budget, c.NodeBuffer), growthKnown: make(chan struct{})}
 	r.lease.run, r.stages.run, r.progress.run = r, r, r
@@ -124,7 +126,7 @@ func (r *Run) AwaitThrottle() bool {
 	}
 	for first := true; ; first = false {
 		left, changed, reason := t.Delay(first)
-		r.waits.Set(waitThrottle, reason)
+		r.waits.SetWithAdvice(waitThrottle, reason, time.Time{}, advice.Advice{Cause: advice.Throttled})
 		if left <= 0 {
 			return true
 		}

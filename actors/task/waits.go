@@ -3,12 +3,15 @@ package task
 import (
 	"cmp"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/troupeio/troupe/actors/seldom"
+	"github.com/troupeio/troupe/actors/stats"
 	"github.com/troupeio/troupe/actors/supervise"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
@@ -23,6 +26,8 @@ type Waits struct {
 	name string             // of the connector: another one's wait is another
 	tell func(text string)  // has the status show it; "" when nothing is waited for any more
 	look func() (idle bool) // finds out what nobody says by itself
+	// history, if not nil, receives the reasons at every tick. Unlike the status, it costs no write to Kafka.
+	history *stats.History
 
 	mu      sync.Mutex
 	now     [WaitKinds]reason
@@ -39,6 +44,7 @@ type Waits struct {
 type reason struct {
 	text   string // "": there is none
 	since  time.Time
+	advice advice.Advice
 	logged bool
 }
 
@@ -81,6 +87,16 @@ func (w *Waits) Set(kind WaitKind, text string) { w.SetSince(kind, text, time.Ti
 
 // SetSince is [Waits.Set] for a wait that began at an earlier time.
 func (w *Waits) SetSince(kind WaitKind, text string, begun time.Time) {
+	w.SetWithAdvice(kind, text, begun, advice.Advice{})
+}
+
+// SetRetry sets the reason for an operation that failed with err and is retried. how may be empty.
+func (w *Waits) SetRetry(kind WaitKind, what, how string, err error) {
+	w.SetWithAdvice(kind, RetryReason(what, how, err), time.Time{}, advice.Of(err))
+}
+
+// SetWithAdvice is [Waits.SetSince] for a wait whose cause and cures are known. A zero time means now.
+func (w *Waits) SetWithAdvice(kind WaitKind, text string, begun time.Time, a advice.Advice) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	at := &w.now[kind]
@@ -92,8 +108,10 @@ func (w *Waits) SetSince(kind WaitKind, text string, begun time.Time) {
 			w.log.Info("the task continues", "waited", time.Since(at.since).Round(time.Second))
 		}
 		*at = reason{}
+		w.publish()
 		return
 	}
+	at.advice = a
 	if at.text != "" { // in other words, which the next look takes over
 		at.text = text
 		return
@@ -132,6 +150,9 @@ func (w *Waits) Watch(look func() (idle bool)) {
 func (w *Waits) Close() {
 	w.mu.Lock()
 	w.ended = true
+	if w.history != nil {
+		w.history.SetWaits(nil)
+	}
 	w.ticks.Stop()
 	w.mu.Unlock()
 	w.looks.Wait()
@@ -157,8 +178,23 @@ func (w *Waits) beat() {
 		return
 	}
 	w.looking = false
+	w.publish()
 	w.show(time.Now())
-	w.ticks.Next(idle && w.now == [WaitKinds]reason{})
+	w.ticks.Next(idle && !slices.ContainsFunc(w.now[:], func(r reason) bool { return r.text != "" }))
+}
+
+// publish passes the reasons to the task's history. The lock is held.
+func (w *Waits) publish() {
+	if w.history == nil || w.ended {
+		return
+	}
+	var waits []stats.Wait
+	for _, at := range w.now {
+		if at.text != "" {
+			waits = append(waits, stats.Wait{Text: at.text, Since: at.since, Advice: at.advice})
+		}
+	}
+	w.history.SetWaits(waits)
 }
 
 // show has the status show what has changed, and logs what is due. The lock is held.

@@ -51,12 +51,24 @@ type Config struct {
 	NodeBuffer  *flow.NodeBuffer     // for what all tasks have in flight; nil: it has no bound
 	// Outside reads what is measured in other processes; nil: there is none.
 	Outside func(context.Context) []Sample
+	// Health diagnoses all connectors of the cluster; nil: their health is not exported.
+	Health func(context.Context) []Health
 
 	ClientID        string // "connect-<worker id>", or the configured client.id
 	Version, Commit string // of Troupe
 	Start           time.Time
 	Log             *slog.Logger
 }
+
+// Health is the diagnosis of one connector.
+type Health struct {
+	Connector, Health, Cause string
+	Healthy                  bool
+	DeadLetters              *int64 // records that await replay; nil: unknown, or it has no queue
+}
+
+// healthTimeout bounds the diagnosis within a scrape.
+const healthTimeout = 5 * time.Second
 
 // Rebalance is what a node tells of its group membership.
 type Rebalance struct {
@@ -168,6 +180,7 @@ func (m *Metrics) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements [prometheus.Collector].
 func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
+	m.collectHealth(ch) // it waits for other nodes, so it must not hold the lock
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
@@ -205,6 +218,18 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	for name, work := range byConnector {
 		v.work = work
 		m.emit(ch, v, []string{name}, ofConnectorWork)
+	}
+}
+
+func (m *Metrics) collectHealth(ch chan<- prometheus.Metric) {
+	if m.cfg.Health == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), healthTimeout)
+	defer cancel()
+	v := &view{}
+	for _, v.health = range m.cfg.Health(ctx) {
+		m.emit(ch, v, []string{v.health.Connector}, ofDiagnosis)
 	}
 }
 

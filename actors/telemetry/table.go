@@ -20,6 +20,7 @@ const (
 	ofClient              // the node, with label clientId
 	ofConnector           // a connector instance that runs here
 	ofConnectorWork       // a connector of which tasks run here
+	ofDiagnosis           // any connector of the cluster
 	ofTask
 	ofSourceTask
 	ofSinkTask
@@ -29,7 +30,7 @@ func (s scope) labels() []string {
 	switch s {
 	case ofClient:
 		return []string{"clientId"}
-	case ofConnector, ofConnectorWork:
+	case ofConnector, ofConnectorWork, ofDiagnosis:
 		return []string{"connector"}
 	case ofTask, ofSourceTask, ofSinkTask:
 		return []string{"connector", "task"}
@@ -83,6 +84,7 @@ type view struct {
 	conn      *worker.ConnectorInfo // ofConnector
 	connState string
 	work      map[string]int // ofConnectorWork: tasks by state; "" has all
+	health    Health         // ofDiagnosis
 
 	task       *worker.TaskInfo
 	taskState  string
@@ -360,6 +362,21 @@ func table() []metric {
 		ownTotal("troupe_cluster_evictions_total", "Nodes that this node evicted because gossip could not reach them.", func(v *view) float64 { return float64(v.cluster.Evictions) }),
 		ownTotal("troupe_cluster_evicted_total", "Times that this node was evicted from the group and rejoined.", func(v *view) float64 { return float64(v.cluster.Evicted) }),
 		ownTotal("troupe_cluster_moves_total", "Connector instances and tasks that this node, as leader, moved to another node.", func(v *view) float64 { return float64(v.cluster.Moves) }),
+	)
+	add("", ofDiagnosis,
+		metric{name: "troupe_connector_health", extra: []string{"health", "cause"},
+			help: "Always 1. The labels have the connector's health and its cause, as troupe why shows them. " +
+				"Every node exports every connector.",
+			info: func(v *view) [][]string { return [][]string{{v.health.Health, v.health.Cause}} }},
+		own("troupe_connector_healthy", "1 if the connector is healthy, else 0. A paused or stopped one is healthy.",
+			func(v *view) float64 { return oneIf(v.health.Healthy) }),
+		metric{name: "troupe_connector_dead_letter_records", help: "Dead-letter records that await replay.",
+			each: func(v *view) []point {
+				if v.health.DeadLetters == nil {
+					return nil
+				}
+				return []point{{value: float64(*v.health.DeadLetters)}}
+			}},
 	)
 	add("", ofConnector, ownTotal("troupe_connector_restarts_total", "Restarts of the connector instance by its supervisor.", func(v *view) float64 { return float64(v.conn.Restarts.Load()) }))
 	add("", ofTask,

@@ -479,7 +479,7 @@ func (b *builder) sink(ctx context.Context) (_ *sink.Parts, err error) {
 		return nil, err
 	}
 	out := &sink.Parts{Task: b.plugin.NewSinkTask(), TaskClass: b.info.TaskClass, Config: p.taskConfig, Chain: p.chain,
-		Converters: p.converters, Release: p.close,
+		Converters: p.converters, Release: p.close, Pattern: strings.TrimSpace(p.config["topics.regex"]),
 		Errors: p.errors, Topics: list(p.config["topics"]), Contact: res.Contact, Watch: watch, MaxPoll: res.Settings.MaxPollRecords,
 		MaxPollInterval: res.Settings.MaxPollInterval, NoReset: res.Settings.NoReset, Group: res.Settings.GroupID, Instance: res.Settings.GroupInstanceID}
 	if out.Plugins, err = b.consumerPlugins(ctx, p, props, res.Settings); err != nil {

@@ -72,9 +72,24 @@ type Local interface {
 type Inspector struct {
 	o         Options
 	replaying sync.Map // names of the connectors whose dead letters this node is replaying
+
+	letterCounts *survey[letterCount]          // by connector
+	failedLags   *survey[cluster.ConnectorLag] // by connector
+	othersLinks  *survey[[]cluster.BrokenLink] // has one key
+	ownLinks     links
 }
 
 var _ cluster.Watcher = (*Inspector)(nil)
 
-// New returns an inspector.
-func New(o Options) *Inspector { return &Inspector{o: o} }
+// New returns an inspector. The caller closes it.
+func New(o Options) *Inspector {
+	return &Inspector{o: o, letterCounts: newSurvey[letterCount](), failedLags: newSurvey[cluster.ConnectorLag](),
+		othersLinks: newSurvey[[]cluster.BrokenLink]()}
+}
+
+// Close ends the measurements that run in the background.
+func (in *Inspector) Close() {
+	in.letterCounts.close()
+	in.failedLags.close()
+	in.othersLinks.close()
+}

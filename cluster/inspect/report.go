@@ -47,6 +47,7 @@ func (in *Inspector) askOthers(ctx context.Context,
 	if in.o.Cluster == nil {
 		return silent
 	}
+	request := ctx
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
 	var mu sync.Mutex
@@ -54,6 +55,9 @@ func (in *Inspector) askOthers(ctx context.Context,
 	for _, p := range in.o.Cluster.OtherNodes() {
 		wg.Go(func() {
 			keep, err := ask(ctx, p.URL)
+			if request.Err() == nil {
+				in.ownLinks.note(in.o.Node, p, err)
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {

@@ -161,7 +161,8 @@ func (n *Node) services(c *Core, l local) cluster.Services {
 		o.Node, o.Cluster, o.Peers, o.SeriesPeers = k.who.id, k.co, k.peers, k.peers
 		s.Nodes, s.Keys = nodes{k.co, c.herder}, k.keys
 	}
-	s.Watcher = inspect.New(o)
+	inspector := inspect.New(o)
+	s.Watcher, c.closers = inspector, append(c.closers, inspector.Close)
 	return s
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupeio/troupe/actors/telemetry"
 	"github.com/troupeio/troupe/actors/worker"
+	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/coordinator"
 )
 
@@ -26,6 +27,7 @@ func (n *Node) metricsHandler(ctx context.Context, c *Core, w *worker.Worker, st
 	mc := telemetry.Config{Work: w, Totals: &w.Totals, States: states, DeadLetters: deadLetters, ClientID: clientID,
 		Version: n.Version, Commit: n.Commit, Start: n.Begun, Log: n.Log, Requests: n.Requests,
 		NodeBuffer: w.NodeBuffer, Traffic: &n.traffic, Outside: n.PluginMetrics}
+	mc.Health = func(ctx context.Context) []telemetry.Health { return healthOf(ctx, c.Services.Watcher) }
 	switch {
 	case n.standalone():
 	case co == nil: // dev mode: a group of one that nobody else can join
@@ -47,6 +49,24 @@ func (n *Node) metricsHandler(ctx context.Context, c *Core, w *worker.Worker, st
 	m := telemetry.NewMetrics(mc)
 	c.closers = append(c.closers, telemetry.PushMetrics(ctx, os.Getenv, n.Version, cmp.Or(n.Settings.Props["node.id"], n.Worker), m, n.Log))
 	return m.Handler()
+}
+
+// healthOf diagnoses all connectors for the metrics. It returns nil if that is not possible.
+func healthOf(ctx context.Context, w cluster.Watcher) []telemetry.Health {
+	reports, silent, err := w.Reports(ctx, "")
+	if err != nil {
+		return nil
+	}
+	all, err := w.ExplainAll(ctx, reports, silent)
+	if err != nil {
+		return nil
+	}
+	out := make([]telemetry.Health, 0, len(all))
+	for name, e := range all {
+		out = append(out, telemetry.Health{Connector: name, Health: e.Health, Cause: string(e.Cause),
+			Healthy: e.Healthy, DeadLetters: e.DeadLetters})
+	}
+	return out
 }
 
 // rebalanceOf maps what a node of a cluster knows to Kafka Connect's metrics.

@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/inspect"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // local implements [inspect.Local] on this node's worker.
@@ -53,6 +56,14 @@ func (h local) report(t *worker.TaskInfo, now time.Time) cluster.TaskReport {
 		Rate: h.rates.Of(m), Records: telemetry.Done(m), InFlight: m.Active.Load(), Skipped: m.Skipped.Load(), Errors: m.Errors.Load(),
 		Retries: m.Retries.Load() + m.PutRetries.Load(), Restarts: m.Restarts.Load(), Failures: []cluster.FailureReport{}}
 	r.Waiting = h.hide(h.states.Waiting(t.ID))
+	for _, w := range t.History.Waits() {
+		r.Waits = append(r.Waits,
+			cluster.WaitReport{Text: h.hide(w.Text), Since: w.Since.UTC(), Advice: h.hideAdvice(w.Advice)})
+	}
+	// The outcomes are read before the input, so that they never exceed it.
+	r.Filtered, r.FilteredBy = m.Filtered.Load(), m.Droppers()
+	r.Read, r.DeadLetterFailures = new(m.Polled.Load()+m.Read.Load()), m.DLQFailures.Load()
+	r.NoProgress = m.NoProgress()
 	if ms := m.StalledSince.Load(); ms > 0 {
 		r.StalledAt = instant(time.UnixMilli(ms))
 	}
@@ -75,10 +86,25 @@ func (h local) report(t *worker.TaskInfo, now time.Time) cluster.TaskReport {
 	failures, next := t.History.Last()
 	for _, f := range failures {
 		r.Failures = append(r.Failures, cluster.FailureReport{First: f.First.UTC(), At: f.At.UTC(), Count: f.Count, Then: string(f.Then), Exception: f.Exception, Message: h.hide(f.Text), Setting: f.Setting,
-			Stage: string(f.Stage), Class: f.Class, Record: h.hide(f.Record), Sample: f.Sample})
+			Stage: string(f.Stage), Class: f.Class, Record: h.hide(f.Record), Sample: f.Sample,
+			Advice: h.hideAdvice(f.Advice)})
 	}
 	r.RestartAt = instant(next)
 	return r
+}
+
+// hideAdvice removes the values of config providers. The user must supply the settings that would contain one.
+func (h local) hideAdvice(a advice.Advice) advice.Advice {
+	a.Cures = slices.Clone(a.Cures)
+	for i, c := range a.Cures {
+		a.Cures[i].Text = h.hide(c.Text)
+		for _, value := range c.Settings {
+			if h.hide(value) != value {
+				a.Cures[i] = advice.Edit(h.hide(c.Text), slices.Sorted(maps.Keys(c.Settings))...)
+			}
+		}
+	}
+	return a
 }
 
 func instant(t time.Time) *time.Time {

@@ -58,7 +58,7 @@ func TestWatching(t *testing.T) {
 
 	sink := topic + "-sink"
 	asked.Put(sink, harness.FileSink(sink, filepath.Join(dir, "out"), topic, "tasks.max", "2"))
-	explained(sink, "RUNNING", "has all that its topics have")
+	explained(sink, "RUNNING", "is caught up with its topics")
 	type lag struct {
 		Records    int64
 		Seconds    float64
@@ -110,7 +110,7 @@ func TestWatching(t *testing.T) {
 
 	source := topic + "-source"
 	asked.Put(source, harness.FileSource(source, filepath.Join(dir, "missing", "in"), topic))
-	explained(source, "RUNNING", "nothing to read")
+	explained(source, "RUNNING", "returned no record")
 	bad := topic + "-bad"
 	asked.Put(bad, harness.FileSink(bad, filepath.Join(dir, "bad"), topic, "transforms", "c", "transforms.c.type", "org.apache.kafka.connect.transforms.Cast$Value", "transforms.c.spec", "int8"))
 	r := explained(bad, "FAILED", "")

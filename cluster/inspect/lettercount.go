@@ -1,0 +1,118 @@
+package inspect
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/troupeio/troupe/actors/deadletter"
+	"github.com/troupeio/troupe/actors/pipeline"
+	"github.com/troupeio/troupe/actors/worker"
+	"github.com/troupeio/troupe/cluster"
+	"github.com/troupeio/troupe/cluster/diagnose"
+	"github.com/troupeio/troupe/cluster/store"
+)
+
+const (
+	// replayCheck is how often a connector with waiting records is checked for a replay, which any node may run.
+	replayCheck = 500 * time.Millisecond
+	// countExpiry is the age at which a count is repeated without a sign of change: retention deletes records, and a
+	// task may have skipped some and moved.
+	countExpiry = time.Minute
+	// restPerRecord spaces the counts of a connector that keeps skipping, by the number of records that a count reads.
+	restPerRecord = time.Millisecond
+)
+
+// letterCount is the number of a connector's dead-letter records that await replay, and the state that it reflects.
+type letterCount struct {
+	diagnose.DeadLetters
+	queue    string // the setting, unresolved
+	config   int64  // the offset of the configuration
+	replayed replayed
+	read     int // the records that the count has read
+}
+
+// outdated reports whether the queue must be read again, apart from replays.
+func (c letterCount) outdated(config int64, lastSkip time.Time) bool {
+	age := time.Since(c.At)
+	skipped := c.At.Sub(lastSkip) < diagnose.QueueDelay
+	return c.config != config || age >= countExpiry || skipped && age >= time.Duration(c.read)*restPerRecord
+}
+
+// countLetters starts a count of a connector's dead-letter records if one is due; see [survey.refresh].
+func (in *Inspector) countLetters(s *store.Snapshot, name string, reports []cluster.TaskReport) <-chan struct{} {
+	queue, config := s.Config(name)[worker.DeadLetterTopic], s.ConfigOffset(name)
+	if strings.TrimSpace(queue) == "" {
+		return nil
+	}
+	var lastSkip time.Time
+	for _, r := range reports {
+		for _, f := range r.Failures {
+			if f.Then == string(pipeline.LeftOut) && f.At.After(lastSkip) {
+				lastSkip = f.At
+			}
+		}
+	}
+	due := func(last letterCount, age time.Duration) bool {
+		return age >= replayCheck && (last.Count > 0 || last.outdated(config, lastSkip))
+	}
+	return in.letterCounts.refresh(name, due, func(ctx context.Context, last letterCount) (letterCount, error) {
+		next := letterCount{queue: queue, config: config}
+		next.At = time.Now()
+		var err error
+		if next.replayed, err = in.replayed(ctx, name); err != nil {
+			return next, err
+		}
+		if !last.outdated(config, lastSkip) && maps.EqualFunc(last.replayed, next.replayed, slices.Equal[spans]) {
+			return last, nil
+		}
+		if err = in.readQueue(ctx, name, &next); err != nil {
+			in.o.Log.Debug("counting dead-letter records failed", "connector", name, "err", err)
+		}
+		return next, err
+	})
+}
+
+// readQueue counts the records that a replay of the whole queue would take.
+func (in *Inspector) readQueue(ctx context.Context, name string, c *letterCount) error {
+	config, err := in.queueOf(ctx, name)
+	if err != nil {
+		return err
+	}
+	shared := in.sharesQueue(name, config)
+	var newest deadletter.Note
+	count := func(l *deadletter.Letter) bool {
+		c.read++
+		nameless := l.Note.Connector == "" && (shared || l.Note.Topic == "")
+		if ownLetter(l, name) && !nameless && !c.replayed.has(l) {
+			if c.Count++; l.Note.At >= newest.At {
+				newest = l.Note
+			}
+		}
+		return false // an empty page makes the reader continue up to its limit
+	}
+	_, more, err := in.o.Local.Letters(ctx, name, config, deadletter.Page{Limit: 1, Wanted: count})
+	if err != nil {
+		return in.o.Plugins.HideSecrets(err)
+	}
+	c.Capped = more != nil && c.Count > 0
+	message, _, _ := strings.Cut(in.o.Plugins.Resolver.Hide(newest.Message), "\n")
+	c.Newest = cluster.FailureReport{Count: 1, Then: string(pipeline.LeftOut), Exception: newest.Exception,
+		Message: message, Stage: newest.Stage, Class: newest.Class}
+	if newest.At > 0 {
+		c.Newest.At = time.UnixMilli(newest.At).UTC()
+		c.Newest.First = c.Newest.At
+	}
+	return nil
+}
+
+// countedLetters returns the last count of a connector's present queue, or nil.
+func (in *Inspector) countedLetters(s *store.Snapshot, name string) *diagnose.DeadLetters {
+	c, _, ok := in.letterCounts.get(name)
+	if !ok || c.queue != s.Config(name)[worker.DeadLetterTopic] {
+		return nil
+	}
+	return &c.DeadLetters
+}

@@ -1,0 +1,58 @@
+package restapi
+
+import (
+	"context"
+	"slices"
+
+	"github.com/troupeio/troupe/cluster"
+)
+
+// overview holds the data of expand=metrics and expand=health, from one request to each node.
+type overview struct {
+	watcher cluster.Watcher
+	reports map[string][]cluster.TaskReport
+	silent  []string
+	health  map[string]*cluster.Explanation
+}
+
+// overview gathers the data that the values of expand need.
+func (a *watchAPI) overview(ctx context.Context, expand []string) (o overview, err error) {
+	withHealth := slices.Contains(expand, "health")
+	if !withHealth && !slices.Contains(expand, "metrics") {
+		return o, nil
+	}
+	if o.watcher, err = a.watch(ctx); err != nil {
+		return o, err
+	}
+	reports, silent, err := o.watcher.Reports(ctx, "")
+	if err != nil {
+		return o, err
+	}
+	o.reports, o.silent = make(map[string][]cluster.TaskReport), silent
+	for _, r := range reports {
+		o.reports[r.Connector] = append(o.reports[r.Connector], r)
+	}
+	if withHealth {
+		o.health, err = o.watcher.ExplainAll(ctx, reports, silent)
+	}
+	return o, err
+}
+
+// metrics returns the metrics of one connector.
+func (o *overview) metrics(ctx context.Context, name string) ConnectorMetrics {
+	m := metricsOf(o.reports[name], o.silent)
+	if m.LagRecords == nil && m.LagSeconds == nil {
+		m.LagRecords, m.LagSeconds = o.watcher.FailedLag(ctx, name)
+	}
+	return m
+}
+
+// brokenLinks returns the pairs of nodes between which requests fail; see [cluster.Watcher.BrokenLinks].
+func (a *watchAPI) brokenLinks(ctx context.Context, wait bool) []cluster.BrokenLink {
+	if a.watch != nil && a.clustered {
+		if watcher, err := a.watch(ctx); err == nil {
+			return watcher.BrokenLinks(ctx, wait)
+		}
+	}
+	return []cluster.BrokenLink{}
+}
