@@ -105,7 +105,8 @@ func rootCommand(stdout, stderr io.Writer, plugins []connectors.Plugin) *cobra.C
 	root.SetErr(stderr)
 	root.SetFlagErrorFunc(flagError(exitUsage))
 	addGroup(root, "To run connectors:", devCommand(plugins), standaloneCommand(plugins), distributedCommand(plugins))
-	addGroup(root, "To prepare a cluster:", doctorCommand(plugins), internalTopicsCommand(plugins))
+	addGroup(root, "To prepare a cluster:", doctorCommand(plugins), internalTopicsCommand(plugins),
+		usersCommand())
 	addGroup(root, "To manage connectors, against any node (--to URL, TROUPE_URL, or this machine):",
 		manageCommands(stdout, stderr)...)
 	root.AddCommand(versionCommand())

@@ -32,7 +32,8 @@ func load(ctx context.Context, mode workerconfig.Mode, props map[string]string, 
 		return l, wrong
 	}
 	var more workerconfig.Problems
-	l.rest, more = restapi.Configure(l.Settings, jvmenv.Read(os.Getenv).String())
+	l.rest, more = restapi.Configure(l.Settings, jvmenv.Read(os.Getenv).String(), log)
+	l.rest.Limits.InternalTopics = node.InternalTopicNames(l.Settings)
 	wrong = append(wrong, more...)
 	if mode == workerconfig.Distributed {
 		wrong = append(wrong, node.Check(l.Settings, l.host())...)

@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/actors/telemetry"
 	"github.com/troupeio/troupe/actors/worker"
 	"github.com/troupeio/troupe/cluster"
+	"github.com/troupeio/troupe/cluster/auditlog"
 	"github.com/troupeio/troupe/cluster/finish"
 	"github.com/troupeio/troupe/cluster/node"
 	"github.com/troupeio/troupe/cluster/plugins"
@@ -32,6 +33,7 @@ type process struct {
 	node     *node.Node
 	rest     *restapi.Server
 	gate     *restapi.Gate
+	audit    *auditlog.Log // nil: none is configured
 	tracing  *telemetry.Tracing
 	metrics  atomic.Pointer[http.Handler]
 	core     atomic.Pointer[node.Core] // nil while there is none
@@ -87,6 +89,9 @@ func startWorker(ctx context.Context, mode workerconfig.Mode, props map[string]s
 	if p.jars.set != nil {
 		o.PluginMetrics = p.jars.metrics
 	}
+	if l.rest.HasRoles() {
+		o.ProtectedTopics = l.rest.Limits.InternalTopics
+	}
 	// The port is open while the stores are read; requests wait for the herder.
 	p.gate = restapi.NewGate()
 	if o.Worker, o.URL, err = p.startREST(ctx, l, alone || mode == workerconfig.Standalone, logs); err != nil {
@@ -126,6 +131,11 @@ func (p *process) startREST(ctx context.Context, l loaded, alone bool, logs *tel
 	}
 	if !alone {
 		o.Nodes, o.Keys = p.gate.Nodes, p.gate
+	}
+	if p.audit, err = auditlog.Open(l.Settings, o.Log); err != nil {
+		return "", "", err
+	} else if p.audit != nil {
+		o.Audit = p.audit.Write
 	}
 	if p.rest, err = restapi.Start(ctx, o); err != nil {
 		return "", "", err
@@ -210,6 +220,9 @@ func (p *process) close() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		_ = p.rest.Stop(ctx)
 		cancel()
+	}
+	if p.audit != nil {
+		p.audit.Close()
 	}
 	if p.node != nil {
 		p.node.Close()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/series"
+	"github.com/troupeio/troupe/restapi/access"
 )
 
 // The default and the maximum of the parameter minutes of GET /series.
@@ -47,7 +48,10 @@ func (a *watchAPI) flow(w http.ResponseWriter, r *request) {
 	a.tell(w, r, func(ctx context.Context, c cluster.Watcher) (any, error) { return c.Flow(ctx, visibleTo(r)) })
 }
 
-func visibleTo(*request) func(string) bool { return func(string) bool { return true } }
+// visibleTo returns a function that reports whether the user of r may see a connector.
+func visibleTo(r *request) func(string) bool {
+	return func(connector string) bool { return r.may(access.Viewer, connector) }
+}
 
 // seriesSince handles GET /cluster/series, by which nodes copy each other's samples.
 func (a *api) seriesSince(w http.ResponseWriter, r *request) {

@@ -3,6 +3,7 @@ package restapi
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"slices"
@@ -16,7 +17,7 @@ import (
 // Configure returns the options that a worker's settings give, and everything that is
 // wrong with them. kafkaOpts is the environment's KAFKA_OPTS, which may name the
 // credentials of the basic authentication extension.
-func Configure(s *workerconfig.Settings, kafkaOpts string) (o Options, wrong workerconfig.Problems) {
+func Configure(s *workerconfig.Settings, kafkaOpts string, log *slog.Logger) (o Options, wrong workerconfig.Problems) {
 	v, props := s.Values, s.Props
 	o = Options{Standalone: s.Mode == workerconfig.Standalone, Page: v.Bool("rest.ui.enable"),
 		AllowOrigin: v.String("access.control.allow.origin"), AllowMethods: v.String("access.control.allow.methods")}
@@ -66,9 +67,10 @@ func Configure(s *workerconfig.Settings, kafkaOpts string) (o Options, wrong wor
 			wrong.Add("rest.extension.classes", fmt.Errorf("Invalid value %s for configuration rest.extension.classes: Troupe has only %s, and runs no extension from a jar, which needs Kafka Connect's own web server; none is left out, because it may be what guards the interface", class, BasicAuthExtension))
 			continue
 		}
-		o.Auth, err = basicAuth(props, kafkaOpts)
+		o.Passwords, err = basicAuth(props, kafkaOpts, log)
 		wrong.Add("rest.extension.classes", err)
 	}
+	configureRoles(&o, s, log, &wrong)
 	_, err = newSigner(nil, o.SignatureAlgorithm, o.VerificationAlgorithms)
 	wrong.Add("inter.worker.signature.algorithm", err)
 	return o, wrong

@@ -268,6 +268,7 @@ func (a *clusterAPI) fromPeers(trusted, next http.Handler) http.Handler {
 			fail(w, err)
 			return
 		}
+		note(r, func(s *about) { s.fromPeer = true })
 		ctx := cluster.WithForwarded(causeFromPeer(r.Context(), r.Header))
 		if base, err := strconv.ParseInt(r.Header.Get(headerAgain), 10, 64); err == nil {
 			ctx = cluster.WithAttempt(ctx, &cluster.Attempt{Base: base, Again: true})

@@ -473,11 +473,11 @@ func TestRefreshIsBounded(t *testing.T) {
 
 // TestForwardedUsers: who may do something is decided where it was asked.
 func TestForwardedUsers(t *testing.T) {
-	auth := PasswordFile{"ann": "secret"}
+	auth := passwordFile(t, "ann=secret")
 	ann := "Basic " + base64.StdEncoding.EncodeToString([]byte("ann:secret"))
-	b := node(t, Options{Auth: auth, Admin: []Listener{{Scheme: "http", Host: "127.0.0.1", Port: freePort(t)}}})
+	b := node(t, Options{Passwords: auth, Admin: []Listener{{Scheme: "http", Host: "127.0.0.1", Port: freePort(t)}}})
 	port := freePort(t)
-	a := node(t, Options{Auth: auth, Admin: []Listener{{Scheme: "http", Host: "127.0.0.1", Port: port}}})
+	a := node(t, Options{Passwords: auth, Admin: []Listener{{Scheme: "http", Host: "127.0.0.1", Port: port}}})
 	a.do = to(b.url)
 	if got := call(t, "PUT", a.url+"connectors/a/pause", "", "Authorization", ann); got.status != 202 {
 		t.Errorf("with credentials: %d %s", got.status, got.body)

@@ -175,10 +175,7 @@ func (a *herderAPI) create(w http.ResponseWriter, r *request) {
 		if err != nil {
 			return err
 		}
-		name := ""
-		if req.Name != nil {
-			name = strings.TrimFunc(string(*req.Name), func(c rune) bool { return c <= ' ' })
-		}
+		name := req.name()
 		config := req.Config.plain()
 		if err := named(config, name); err != nil {
 			return err
@@ -406,6 +403,12 @@ func (a *herderAPI) restart(w http.ResponseWriter, r *request) {
 	})
 }
 
+// taskConfig is an element of the response of GET /connectors/{connector}/tasks.
+type taskConfig struct {
+	ID     TaskID            `json:"id"`
+	Config map[string]string `json:"config"`
+}
+
 func (a *herderAPI) tasks(w http.ResponseWriter, r *request) {
 	a.runner.within(w, r, func(ctx context.Context) error {
 		herder, err := a.herder(ctx)
@@ -416,13 +419,9 @@ func (a *herderAPI) tasks(w http.ResponseWriter, r *request) {
 		if err != nil {
 			return err
 		}
-		type body struct {
-			ID     TaskID            `json:"id"`
-			Config map[string]string `json:"config"`
-		}
-		out := []body{}
+		out := []taskConfig{}
 		for _, t := range ts {
-			out = append(out, body{TaskID{t.ID.Connector, t.ID.Task}, t.Config})
+			out = append(out, taskConfig{TaskID{t.ID.Connector, t.ID.Task}, t.Config})
 		}
 		writeJSON(w, http.StatusOK, out)
 		return nil

@@ -2,17 +2,24 @@ package restapi
 
 import (
 	"fmt"
+	"log/slog"
 	"regexp"
 	"strings"
 
 	"github.com/troupeio/troupe/codec/configtext"
-	"github.com/troupeio/troupe/codec/properties"
+	"github.com/troupeio/troupe/restapi/users"
 )
+
+// BasicAuthExtension is the class name of Kafka Connect's basic authentication.
+const BasicAuthExtension = "org.apache.kafka.connect.rest.basic.auth.extension.BasicAuthSecurityRestExtension"
+
+// PropertyFileLoginModule is the only JAAS module that the extension takes here.
+const PropertyFileLoginModule = "org.apache.kafka.connect.rest.basic.auth.extension.PropertyFileLoginModule"
 
 // basicAuth finds the credentials of the basic authentication extension: in the
 // file of our own setting, or where the JAAS configuration that KAFKA_OPTS names
 // says for the context KafkaConnect.
-func basicAuth(props map[string]string, kafkaOpts string) (Authenticator, error) {
+func basicAuth(props map[string]string, kafkaOpts string, log *slog.Logger) (*users.PasswordFile, error) {
 	const setting = "rest.basic.auth.credentials.file"
 	path := strings.TrimSpace(props[setting])
 	if path == "" {
@@ -25,11 +32,7 @@ func basicAuth(props map[string]string, kafkaOpts string) (Authenticator, error)
 			return nil, err
 		}
 	}
-	p, err := properties.Load(path)
-	if err != nil {
-		return nil, fmt.Errorf("reading the credentials of the REST interface: %w", err)
-	}
-	return PasswordFile(p.Map()), nil
+	return users.LoadPasswordFile(path, log)
 }
 
 var (

@@ -81,6 +81,16 @@ func causeFromPeer(ctx context.Context, header http.Header) context.Context {
 type about struct {
 	route string // its pattern
 	user  string
+
+	// For the audit log.
+	login         string // the method of authentication
+	connector     string
+	refusal       string // why the login failed
+	fromPeer      bool
+	isCheck       bool // the request only checks a configuration
+	before, after map[string]string
+	changed       []string
+	body          []byte
 }
 
 type aboutKey struct{}

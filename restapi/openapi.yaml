@@ -13,6 +13,7 @@ servers:
 security:
 - {}
 - basic: []
+- bearer: []
 tags:
 - name: connectors
 - name: plugins
@@ -1346,6 +1347,34 @@ paths:
           $ref: '#/components/responses/Failure'
         '503':
           $ref: '#/components/responses/Unavailable'
+  /whoami:
+    get:
+      operationId: getIdentity
+      tags: [worker]
+      summary: The user of this request and its roles
+      responses:
+        '200':
+          description: Without roles, every user is an admin.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [user, method, roles, grants]
+                properties:
+                  user: {type: string}
+                  method: {type: string, enum: [password, token, oidc, session, none]}
+                  roles: {type: boolean, description: Whether roles are on.}
+                  grants:
+                    type: array
+                    items:
+                      type: object
+                      required: [role, connectors]
+                      properties:
+                        role: {type: string, enum: [viewer, operator, editor, admin]}
+                        connectors:
+                          type: array
+                          description: Name patterns, in which * matches any text and ? one character.
+                          items: {type: string}
   /errors:
     get:
       operationId: getErrors
@@ -1568,8 +1597,12 @@ components:
     basic:
       type: http
       scheme: basic
-      description: 'Where the worker has the basic authentication extension: a request without valid credentials is answered 401, "User cannot access the
-        resource." as text/plain.'
+      description: 'With rest.users.file or the basic authentication extension, a request without valid credentials gets 401, "User cannot access the
+        resource." as text/plain. A request that the user''s roles do not allow gets 403.'
+    bearer:
+      type: http
+      scheme: bearer
+      description: A token of `troupe users token`, or of the OIDC provider.
   responses:
     BadRequest:
       description: The request is not valid.

@@ -17,7 +17,7 @@ import (
 )
 
 func TestClient(t *testing.T) {
-	b := node(t, Options{Auth: PasswordFile{"ann": "x"}})
+	b := node(t, Options{Passwords: passwordFile(t, "ann=x")})
 	c, err := NewClient(keysOf("key"), "", nil)
 	if err != nil {
 		t.Fatal(err)

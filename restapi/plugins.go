@@ -17,6 +17,10 @@ type Plugins interface {
 	// Check validates a configuration before it is stored and returns what will be
 	// stored, or the 400 of Kafka Connect.
 	Check(ctx context.Context, config map[string]*string) (map[string]string, error)
+	// Resolve returns a configuration with its references to config providers replaced.
+	Resolve(ctx context.Context, config map[string]string) (map[string]string, error)
+	// Passwords returns the settings of a configuration that have, or may have, the type PASSWORD.
+	Passwords(ctx context.Context, config map[string]string) map[string]bool
 }
 
 // pluginAPI handles /connector-plugins.

@@ -317,7 +317,7 @@ func TestHeaderRules(t *testing.T) {
 }
 
 func TestBasicAuth(t *testing.T) {
-	h := handlerOf(Options{Auth: PasswordFile{"ann": "pa:ss"}})
+	h := handlerOf(Options{Passwords: passwordFile(t, "ann=pa:ss")})
 	basic := func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
 	for _, tc := range []struct {
 		name, header string
@@ -346,7 +346,7 @@ func TestBasicAuth(t *testing.T) {
 			}
 		}
 	}
-	if w := ask(handlerOf(Options{Auth: PasswordFile{}}), "GET", "/connectors", ""); w.Code != 200 {
+	if w := ask(handlerOf(Options{Passwords: passwordFile(t, "")}), "GET", "/connectors", ""); w.Code != 200 {
 		t.Errorf("an empty file: %d", w.Code)
 	}
 }
@@ -391,7 +391,8 @@ func TestAdminListeners(t *testing.T) {
 		_, _ = io.Copy(io.Discard, resp.Body)
 		return resp.StatusCode
 	}
-	s := start(t, Options{Auth: PasswordFile{"a": "b"}, Admin: []Listener{{Scheme: "http", Host: "127.0.0.1", Port: freePort(t)}}})
+	s := start(t, Options{Passwords: passwordFile(t, "a=b"),
+		Admin: []Listener{{Scheme: "http", Host: "127.0.0.1", Port: freePort(t)}}})
 	admin := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: s.opts.Admin[0].Port}
 	if len(s.Addrs) != 1 {
 		t.Fatalf("the admin listener counts: %v", s.Addrs)

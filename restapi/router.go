@@ -37,7 +37,7 @@ type handler func(w http.ResponseWriter, r *request)
 // route is one path of the interface with what its methods do.
 type route struct {
 	pattern string // segments; {x} is any segment, {x:int} a 32-bit integer
-	methods map[string]handler
+	methods endpoints
 	// body names the methods that read the request's body.
 	body []string
 	// produces is the content type of the answers where it is not JSON; then
@@ -72,8 +72,7 @@ func split(path string) []string {
 }
 
 // match finds the route for an escaped path. bad is true for a path that no server
-// of this interface takes; a segment that should be a number and is none leaves vars
-// nil.
+// of this interface takes.
 func (r *router) match(escaped string) (rt *compiled, vars map[string]string, bad bool) {
 	escaped = strings.TrimPrefix(escaped, "/")
 	escaped = strings.TrimSuffix(escaped, "/")
@@ -106,7 +105,7 @@ func matches(pattern, segs []string) (map[string]string, bool) {
 	if len(pattern) != len(segs) {
 		return nil, false
 	}
-	vars, numbers := make(map[string]string, 2), true
+	vars := make(map[string]string, 2)
 	for i, p := range pattern {
 		if !strings.HasPrefix(p, "{") {
 			if p != segs[i] {
@@ -114,18 +113,21 @@ func matches(pattern, segs []string) (map[string]string, bool) {
 			}
 			continue
 		}
-		name, isInt := strings.CutSuffix(strings.Trim(p, "{}"), ":int")
-		if isInt {
-			if _, err := strconv.ParseInt(segs[i], 10, 32); err != nil {
-				numbers = false
-			}
-		}
-		vars[name] = segs[i]
-	}
-	if !numbers {
-		return nil, true
+		vars[strings.TrimSuffix(strings.Trim(p, "{}"), ":int")] = segs[i]
 	}
 	return vars, true
+}
+
+// hasNumbers reports whether each variable {x:int} of a pattern holds a number.
+func hasNumbers(pattern []string, vars map[string]string) bool {
+	for _, p := range pattern {
+		if name, isInt := strings.CutSuffix(strings.Trim(p, "{}"), ":int"); isInt {
+			if _, err := strconv.ParseInt(vars[name], 10, 32); err != nil {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // allow lists the methods of a route as OPTIONS answers them.
@@ -148,7 +150,7 @@ func (c *compiled) allow() string {
 	return strings.Join(out, ", ")
 }
 
-// ServeHTTP implements [http.Handler]: 404, 405, 415 and 406, in this order, then
+// ServeHTTP implements [http.Handler]: 404, 405, 403, 415 and 406, in this order, then
 // the route's method.
 func (r *router) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	rt, vars, bad := r.match(req.URL.EscapedPath())
@@ -160,7 +162,7 @@ func (r *router) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		frameworkError(w, http.StatusNotFound)
 		return
 	}
-	note(req, func(s *about) { s.route = rt.pattern })
+	note(req, func(s *about) { s.route, s.connector = rt.pattern, vars["connector"] })
 	method := req.Method
 	if method == http.MethodOptions {
 		w.Header().Set("Allow", rt.allow())
@@ -171,9 +173,13 @@ func (r *router) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if method == http.MethodHead {
 		method = http.MethodGet // net/http drops the body
 	}
-	h, ok := rt.methods[method]
+	e, ok := rt.methods[method]
 	if !ok {
 		frameworkError(w, http.StatusMethodNotAllowed)
+		return
+	}
+	if err := e.rule.check(principalOf(req.Context()), vars); err != nil {
+		fail(w, err)
 		return
 	}
 	if rt.produces == "" {
@@ -187,7 +193,7 @@ func (r *router) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 			return
 		}
 		// From here on a method has been chosen, and errors have a content type.
-		if vars == nil {
+		if !hasNumbers(rt.segments, vars) {
 			writeError(w, http.StatusNotFound, frameworkText(http.StatusNotFound))
 			return
 		}
@@ -196,7 +202,7 @@ func (r *router) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 			return
 		}
 	}
-	h(w, &request{Request: req, vars: vars, query: req.URL.Query()})
+	e.serve(w, &request{Request: req, vars: vars, query: req.URL.Query()})
 }
 
 func isJSON(contentType string) bool {

@@ -3,6 +3,8 @@ package restapi
 import (
 	"context"
 	"net/http"
+
+	"github.com/troupeio/troupe/restapi/access"
 )
 
 // api maps the routes to the handlers. Each group of handlers holds only the dependencies that it uses.
@@ -13,6 +15,10 @@ type api struct {
 	cluster *clusterAPI
 	logs    *logAPI
 
+	redaction *redaction
+	guard     *configGuard
+	hasRoles  bool
+
 	metrics http.Handler // nil: /metrics is not served
 	hasPage bool
 }
@@ -21,7 +27,8 @@ type api struct {
 // other nodes.
 func newAPI(serving context.Context, o Options, sign *signer, forward *forwarder) *api {
 	run := &runner{timeout: o.RequestTimeout, forward: forward}
-	watch := &watchAPI{runner: run, watch: o.Watch, clustered: o.Nodes != nil, serving: serving}
+	redaction := &redaction{herder: o.Herder, plugins: o.Plugins}
+	watch := &watchAPI{runner: run, watch: o.Watch, redaction: redaction, clustered: o.Nodes != nil, serving: serving}
 	return &api{
 		herder:  &herderAPI{runner: run, herder: o.Herder, plugins: o.Plugins, watch: watch},
 		plugins: &pluginAPI{runner: run, plugins: o.Plugins},
@@ -30,94 +37,102 @@ func newAPI(serving context.Context, o Options, sign *signer, forward *forwarder
 		logs:    &logAPI{runner: run, loggers: o.Loggers, logs: o.Logs, herder: o.Herder},
 		metrics: o.Metrics,
 		hasPage: o.Page,
+
+		redaction: redaction,
+		guard:     newConfigGuard(o),
+		hasRoles:  o.HasRoles(),
 	}
 }
 
-// routes is the table of the interface.
+// routes is the table of the API. Each handler is wrapped in its access rule, and in the redaction of its response if
+// that has secrets, error texts or several connectors.
 func (a *api) routes() []route {
-	get := func(p string, h handler) route {
-		return route{pattern: p, methods: map[string]handler{http.MethodGet: h}}
-	}
-	put := func(p string, h handler) route {
-		return route{pattern: p, methods: map[string]handler{http.MethodPut: h}}
-	}
-	const mPost, mPut, mPatch = http.MethodPost, http.MethodPut, http.MethodPatch
-	post := func(p string, h handler) route {
-		return route{pattern: p, methods: map[string]handler{http.MethodPost: h}}
-	}
-	other := func(p, produces string, h handler) route {
-		r := get(p, h)
+	const mGet, mPost, mPut = http.MethodGet, http.MethodPost, http.MethodPut
+	const mPatch, mDelete = http.MethodPatch, http.MethodDelete
+	get := func(p string, e endpoint) route { return route{pattern: p, methods: endpoints{mGet: e}} }
+	put := func(p string, e endpoint) route { return route{pattern: p, methods: endpoints{mPut: e}} }
+	post := func(p string, e endpoint) route { return route{pattern: p, methods: endpoints{mPost: e}} }
+	other := func(p, produces string, e endpoint) route {
+		r := get(p, e)
 		r.produces = produces
 		return r
 	}
+	anyViewer := func(h handler) endpoint { return filtered(access.Viewer, h) }
+	hide, guard := a.redaction, a.guard
 	rs := []route{
-		get("/", a.herder.root),
-		get("/health", a.herder.health),
-		get("/health/ready", a.herder.ready),
-		{pattern: "/connectors", body: []string{mPost},
-			methods: map[string]handler{http.MethodGet: a.herder.list, mPost: a.herder.create}},
-		{pattern: "/connectors/{connector}",
-			methods: map[string]handler{http.MethodGet: a.herder.info, http.MethodDelete: a.herder.remove}},
-		{pattern: "/connectors/{connector}/config", body: []string{mPut, mPatch},
-			methods: map[string]handler{http.MethodGet: a.herder.config, mPut: a.herder.putConfig,
-				mPatch: a.herder.patchConfig}},
-		get("/connectors/{connector}/status", a.herder.status),
-		post("/connectors/{connector}/restart", a.herder.restart),
-		put("/connectors/{connector}/stop", a.herder.stop),
-		put("/connectors/{connector}/pause", a.herder.pause),
-		put("/connectors/{connector}/resume", a.herder.resume),
-		{pattern: "/connectors/{connector}/tasks", body: []string{mPost},
-			methods: map[string]handler{http.MethodGet: a.herder.tasks, mPost: a.cluster.internalTasks}},
-		put("/connectors/{connector}/fence", a.cluster.internalFence),
-		get("/connectors/{connector}/tasks/{task:int}/status", a.herder.taskStatus),
-		post("/connectors/{connector}/tasks/{task:int}/restart", a.herder.restartTask),
-		get("/connectors/{connector}/topics", a.herder.topics),
-		get("/connectors/{connector}/lag", a.watch.lag),
-		get("/connectors/{connector}/audit", a.watch.audit),
-		get("/connectors/{connector}/events", a.watch.events),
-		get("/connectors/{connector}/explain", a.watch.explain),
-		get("/connectors/{connector}/series", a.watch.series),
-		get("/connectors/{connector}/history", a.watch.history),
-		get("/series", a.watch.sparklines),
-		get("/flow", a.watch.flow),
-		get("/cluster/series", a.seriesSince),
-		get("/connectors/{connector}/tap", a.watch.tap),
-		get("/connectors/{connector}/dlq", a.watch.letters),
+		get("/", anyViewer(a.herder.root)),
+		get("/health", anyViewer(a.herder.health)),
+		get("/health/ready", anyViewer(a.herder.ready)),
+		get("/whoami", signedIn(a.whoami)),
+		{pattern: "/connectors", body: []string{mPost}, methods: endpoints{
+			mGet:  anyViewer(redactList(hide, a.herder.list)),
+			mPost: filtered(access.Editor, guard.create(a.herder.create))}},
+		{pattern: "/connectors/{connector}", methods: endpoints{
+			mGet:    viewer(redacted(hide, a.herder.info, (*redactor).info)),
+			mDelete: editor(guard.record(a.herder.remove))}},
+		{pattern: "/connectors/{connector}/config", body: []string{mPut, mPatch}, methods: endpoints{
+			mGet:   viewer(redacted(hide, a.herder.config, (*redactor).ownConfig)),
+			mPut:   editor(guard.put(a.herder.putConfig)),
+			mPatch: editor(guard.patch(a.herder.patchConfig))}},
+		get("/connectors/{connector}/status", viewer(redacted(hide, a.herder.status, (*redactor).status))),
+		post("/connectors/{connector}/restart", operator(redacted(hide, a.herder.restart, (*redactor).status))),
+		put("/connectors/{connector}/stop", operator(a.herder.stop)),
+		put("/connectors/{connector}/pause", operator(a.herder.pause)),
+		put("/connectors/{connector}/resume", operator(a.herder.resume)),
+		{pattern: "/connectors/{connector}/tasks", body: []string{mPost}, methods: endpoints{
+			mGet:  viewer(redacted(hide, a.herder.tasks, (*redactor).taskConfigs)),
+			mPost: admin(a.cluster.internalTasks)}},
+		put("/connectors/{connector}/fence", admin(a.cluster.internalFence)),
+		get("/connectors/{connector}/tasks/{task:int}/status",
+			viewer(redacted(hide, a.herder.taskStatus, (*redactor).taskStatus))),
+		post("/connectors/{connector}/tasks/{task:int}/restart", operator(a.herder.restartTask)),
+		get("/connectors/{connector}/topics", viewer(a.herder.topics)),
+		get("/connectors/{connector}/lag", viewer(a.watch.lag)),
+		get("/connectors/{connector}/audit", viewer(redacted(hide, a.watch.audit, (*redactor).allStrings))),
+		get("/connectors/{connector}/events", viewer(redacted(hide, a.watch.events, (*redactor).events))),
+		get("/connectors/{connector}/explain", viewer(redacted(hide, a.watch.explain, (*redactor).explanation))),
+		get("/connectors/{connector}/tap", operator(redacted(hide, a.watch.tap, (*redactor).allStrings))),
+		get("/connectors/{connector}/dlq", operator(redacted(hide, a.watch.letters, (*redactor).letters))),
 		{pattern: "/connectors/{connector}/dlq/replay", body: []string{mPost},
-			methods: map[string]handler{mPost: a.watch.replay}},
-		put("/connectors/{connector}/topics/reset", a.herder.resetTopics),
-		{pattern: "/connectors/{connector}/offsets", body: []string{mPatch},
-			methods: map[string]handler{http.MethodGet: a.herder.offsets, mPatch: a.herder.alterOffsets,
-				http.MethodDelete: a.herder.resetOffsets}},
-		get("/connector-plugins", a.plugins.listPlugins),
-		get("/connector-plugins/{plugin}/config", a.plugins.pluginConfig),
+			methods: endpoints{mPost: operator(recordBody(a.watch.replay))}},
+		put("/connectors/{connector}/topics/reset", editor(a.herder.resetTopics)),
+		{pattern: "/connectors/{connector}/offsets", body: []string{mPatch}, methods: endpoints{
+			mGet:    viewer(redacted(hide, a.herder.offsets, (*redactor).allStrings)),
+			mPatch:  editor(recordBody(a.herder.alterOffsets)),
+			mDelete: editor(a.herder.resetOffsets)}},
+		get("/connectors/{connector}/series", viewer(a.watch.series)),
+		get("/connectors/{connector}/history", viewer(redacted(hide, a.watch.history, (*redactor).history))),
+		get("/series", anyViewer(a.watch.sparklines)),
+		get("/flow", anyViewer(a.watch.flow)),
+		get("/cluster/series", admin(a.seriesSince)),
+		get("/connector-plugins", anyViewer(a.plugins.listPlugins)),
+		get("/connector-plugins/{plugin}/config", anyViewer(a.plugins.pluginConfig)),
 		{pattern: "/connector-plugins/{plugin}/config/validate", body: []string{mPut},
-			methods: map[string]handler{mPut: a.plugins.validate}},
-		get("/cluster", a.cluster.view),
-		get("/cluster/tasks", a.watch.ownTasks),
-		get("/logs", a.logs.log),
-		get("/errors", a.watch.recentErrors),
-		other("/events", "text/event-stream", a.watch.stream),
-		{pattern: "/cluster/acks", body: []string{mPost}, methods: map[string]handler{mPost: a.cluster.acknowledge}},
-		post("/cluster/nodes/{node}/drain", a.cluster.drain(true)),
-		post("/cluster/nodes/{node}/undrain", a.cluster.drain(false)),
-		other("/openapi.yaml", "application/yaml", a.openAPI),
-		other("/ui", "text/html", a.page),
-		other("/ui/{file}", "*/*", a.page),
+			methods: endpoints{mPut: filtered(access.Editor, guard.validate(a.plugins.validate))}},
+		get("/cluster", anyViewer(redacted(hide, a.cluster.view, (*redactor).clusterView))),
+		get("/cluster/tasks", anyViewer(redacted(hide, a.watch.ownTasks, (*redactor).reports))),
+		get("/logs", anyViewer(redacted(hide, a.logs.log, (*redactor).logLines))),
+		get("/errors", anyViewer(redacted(hide, a.watch.recentErrors, (*redactor).recentErrors))),
+		other("/events", "text/event-stream", anyViewer(a.watch.stream)),
+		{pattern: "/cluster/acks", body: []string{mPost}, methods: endpoints{mPost: admin(a.cluster.acknowledge)}},
+		post("/cluster/nodes/{node}/drain", admin(a.cluster.drain(true))),
+		post("/cluster/nodes/{node}/undrain", admin(a.cluster.drain(false))),
+		other("/openapi.yaml", "application/yaml", signedIn(a.openAPI)),
+		other("/ui", "text/html", signedIn(a.page)),
+		other("/ui/{file}", "*/*", signedIn(a.page)),
 	}
 	if a.metrics != nil {
-		rs = append(rs, other("/metrics", "text/plain", func(w http.ResponseWriter, r *request) {
-			a.metrics.ServeHTTP(w, r.Request)
-		}))
+		rs = append(rs, other("/metrics", "text/plain", anyViewer(a.serveMetrics)))
 	}
-	return rs
+	return hide.inErrors(rs)
 }
 
 func (a *api) adminRoutes() []route {
 	return []route{
-		{pattern: "/admin/loggers", methods: map[string]handler{http.MethodGet: a.logs.listLoggers}},
-		{pattern: "/admin/loggers/{logger}", body: []string{http.MethodPut},
-			methods: map[string]handler{http.MethodGet: a.logs.logger, http.MethodPut: a.logs.setLogger}},
+		{pattern: "/admin/loggers", methods: endpoints{http.MethodGet: admin(a.logs.listLoggers)}},
+		{pattern: "/admin/loggers/{logger}", body: []string{http.MethodPut}, methods: endpoints{
+			http.MethodGet: admin(a.logs.logger),
+			http.MethodPut: admin(recordBody(a.logs.setLogger))}},
 	}
 }
 

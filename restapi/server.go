@@ -9,13 +9,17 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/troupeio/troupe/cluster"
+	"github.com/troupeio/troupe/cluster/auditlog"
 	"github.com/troupeio/troupe/cluster/store"
+	"github.com/troupeio/troupe/restapi/access"
+	"github.com/troupeio/troupe/restapi/users"
 )
 
 //go:embed openapi.yaml
@@ -54,12 +58,25 @@ type Options struct {
 	AllowOrigin   string      // access.control.allow.origin
 	AllowMethods  string      // access.control.allow.methods
 	Headers       []HeaderRule
-	Auth          Authenticator // nil: everybody is let in
 	ServerHeader  string
 	Standalone    bool // the internal endpoints say so
 	Page          bool // rest.ui.enable
 	Log           *slog.Logger
 	AccessLog     *slog.Logger // nil: none
+
+	// Authenticators identify the users that have roles, in this order. With any of them, roles are on.
+	Authenticators []access.Authenticator
+	// Passwords is the file of Kafka Connect's basic authentication, or nil. Without it and without
+	// Authenticators, every client is an admin.
+	Passwords *users.PasswordFile
+	// Open lists the patterns of routes that any client may read.
+	Open []string
+	// Challenge, if not nil, may respond in place of a 401. It reports whether it has responded.
+	Challenge func(w http.ResponseWriter, r *http.Request) bool
+	// Limits restrict the configurations of editors.
+	Limits access.Limits
+	// Audit, if not nil, receives each write and each refusal.
+	Audit func(auditlog.Record)
 
 	// Herder returns the herder that runs, and Watch its watcher. They may wait for one until the context ends.
 	Herder  func(context.Context) (cluster.API, error)
@@ -144,14 +161,18 @@ func newServer(o Options) (s *Server, main, admin http.Handler, err error) {
 	a := newAPI(serving, o, sign, s.forward)
 	adminRouter := newRouter(a.adminRoutes())
 	all := newRouter(append(a.routes(), a.adminRoutes()...))
-	users := all
+	clients := all
 	if len(o.Admin) > 0 || o.AdminDisabled {
-		users = newRouter(a.routes())
+		clients = newRouter(a.routes())
 	}
 	// Another node may have been asked on an admin listener; it knows only this
 	// one's main address.
-	main = s.wrap(a.cluster.fromPeers(all, authenticate(o.Auth, o.Page, users)))
-	admin = s.wrap(a.cluster.fromPeers(adminRouter, adminRouter))
+	main = s.wrap(a.cluster.fromPeers(all, authenticate(o, clients)))
+	admin = adminRouter // Kafka Connect's basic authentication does not cover the admin listeners
+	if o.HasRoles() {
+		admin = authenticate(o, adminRouter)
+	}
+	admin = s.wrap(a.cluster.fromPeers(adminRouter, admin))
 	return s, main, admin, nil
 }
 
@@ -247,6 +268,7 @@ func (s *Server) wrap(h http.Handler) http.Handler {
 				}
 			}
 			end(req.route, rec.status)
+			s.logAudit(r, rec, req)
 			s.logAccess(r, rec, req, trace, time.Since(begun))
 		}()
 		h.ServeHTTP(rec, r.WithContext(context.WithValue(store.WithCause(r.Context(), store.Cause{Trace: trace, From: hostOf(r.RemoteAddr)}), aboutKey{}, req)))
@@ -257,6 +279,7 @@ func (s *Server) wrap(h http.Handler) http.Handler {
 type recorder struct {
 	http.ResponseWriter
 	status, bytes int
+	failure       []byte // the first write of an error response
 }
 
 // WriteHeader implements [http.ResponseWriter].
@@ -271,6 +294,9 @@ func (r *recorder) WriteHeader(status int) {
 func (r *recorder) Write(b []byte) (int, error) {
 	if r.status == 0 {
 		r.status = http.StatusOK
+	}
+	if r.status >= http.StatusBadRequest && r.failure == nil {
+		r.failure = slices.Clone(b)
 	}
 	n, err := r.ResponseWriter.Write(b)
 	r.bytes += n

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/troupeio/troupe/connectors"
 )
@@ -119,6 +120,14 @@ type createBody struct {
 	Name    *text
 	Config  settings
 	Initial *text
+}
+
+// name returns the connector's name without the spaces and control characters around it.
+func (b *createBody) name() string {
+	if b.Name == nil {
+		return ""
+	}
+	return strings.TrimFunc(string(*b.Name), func(c rune) bool { return c <= ' ' })
 }
 
 const createForm = `{"name": …, "config": {"connector.class": …}}`

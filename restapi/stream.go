@@ -36,8 +36,10 @@ func (a *watchAPI) stream(w http.ResponseWriter, r *request) {
 	alive := fmt.Sprintf("event: alive\ndata: {\"cluster\":%t}", a.clustered)
 	for text := alive; r.Method != http.MethodHead; {
 		_ = conn.SetWriteDeadline(time.Now().Add(2 * streamBeat))
-		if _, err := fmt.Fprint(w, text, "\n\n"); err != nil || conn.Flush() != nil {
-			return
+		if text != "" {
+			if _, err := fmt.Fprint(w, text, "\n\n"); err != nil || conn.Flush() != nil {
+				return
+			}
 		}
 		select {
 		case <-ctx.Done():
@@ -46,12 +48,19 @@ func (a *watchAPI) stream(w http.ResponseWriter, r *request) {
 			if current, err := a.watch(ctx); err != nil || current != watcher {
 				return
 			}
+			// The client reconnects, and gets its new roles or a refusal.
+			if !stillAuthorized(ctx) {
+				return
+			}
 			text = alive
 		case e, ok := <-events:
 			if !ok {
 				return
 			}
-			text = "data: " + string(encode(eventOf(e)))
+			text = ""
+			if event := eventOf(e); a.redaction.of(r).event(&event) {
+				text = "data: " + string(encode(event))
+			}
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 type watchAPI struct {
 	runner    *runner
 	watch     func(context.Context) (cluster.Watcher, error)
+	redaction *redaction
 	clustered bool
 	serving   context.Context //nolint:containedctx // canceled when the server stops, which ends the event streams
 }

@@ -88,7 +88,7 @@ func (b *builder) sourceReplay(ctx context.Context) (_ *source.Parts, err error)
 		return nil, err
 	}
 	return &source.Parts{TaskClass: b.info.TaskClass, Chain: p.chain, Converters: p.converters, Errors: p.errors,
-		Client: producer.Client, Plugins: producer.Plugins, Topics: topics, DLQ: dlq, Release: p.close}, nil
+		Client: producer.Client, Plugins: producer.Plugins, Topics: b.protect(topics), DLQ: dlq, Release: p.close}, nil
 }
 
 // sourceLetters makes the dead letter queue of a source, if it has one.

@@ -57,6 +57,8 @@ type Config struct {
 	// stood; nil: none.
 	Unresolved func(config, resolved map[string]string) []string
 	Listener   Listener
+	// ProtectedTopics are topics to which a source may write only if its configuration names them.
+	ProtectedTopics []string
 	// ClientPlugins runs the interceptors and partitioners of tasks' clients; nil: no jar could hold one.
 	ClientPlugins clientplugin.Host
 	// Offsets returns the store of a connector's source offsets, for what runs in the

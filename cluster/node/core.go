@@ -194,6 +194,7 @@ func (n *Node) workerConfig(core *Core, listener worker.Listener) worker.Config 
 		Budget: v.Long("task.buffer.bytes"), NodeBuffer: flow.NewNodeBuffer(nodeBufferSize(v)),
 		TopicCreation: s.TopicCreation, StartTogether: startTogether, StaticMembers: !n.standalone(), ClientPlugins: n.ClientPlugins}
 	c.TaskCreated = core.sampler.Add
+	c.ProtectedTopics = n.ProtectedTopics
 	if k := core.member; k != nil {
 		c.Lease, c.LeaseCause = k.co.Gate, k.co.Lease().Cause
 		c.CanReadTypedLetters, c.CanShareDirectories = k.canReadTypedLetters, k.canShareDirectories

@@ -44,6 +44,8 @@ type Options struct {
 	Failed func(error)
 	// PluginMetrics reads what is measured in the JVMs of plugins; nil: there are none.
 	PluginMetrics func(context.Context) []telemetry.Sample
+	// ProtectedTopics is passed to [worker.Config].
+	ProtectedTopics []string
 	// ClientPlugins is passed to [worker.Config].
 	ClientPlugins clientplugin.Host
 	// Finish hears how far connectors and tasks are; nil: the worker does not end with their

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/troupeio/troupe/actors/kafkaclient"
@@ -36,6 +37,8 @@ type Catalog struct {
 	// FlushInterval is the worker's offset.flush.interval.ms.
 	FlushInterval time.Duration
 	Log           *slog.Logger // nil: nothing is logged
+
+	passwords sync.Map // the cache of declaredPasswords
 }
 
 // toolsPackage has the connectors that Kafka tests itself with. They answer to their

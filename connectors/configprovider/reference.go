@@ -45,6 +45,15 @@ func references(value string) []reference {
 // HasReference reports whether value holds a reference, to whichever provider.
 func HasReference(value string) bool { return len(references(value)) > 0 }
 
+// References returns the text between "${" and "}" of each reference in value, to whichever provider.
+func References(value string) []string {
+	var out []string
+	for _, ref := range references(value) {
+		out = append(out, value[ref.start+len("${"):ref.end-len("}")])
+	}
+	return out
+}
+
 // RestoreReferences returns a copy of a task's configuration in which every key
 // that is a reference in the connector's raw configuration has that raw value
 // again, so that no resolved secret is stored.

@@ -64,7 +64,8 @@ var walls = map[string]map[string]string{
 		"cluster/series":      "",
 		"cluster/diagnose":    ".",
 		"cluster/placement":   "",
-		"restapi":             ". store workerconfig series",
+		"restapi":             ". store workerconfig series auditlog",
+		"cluster/auditlog":    "workerconfig",
 	},
 }
 

@@ -1,0 +1,66 @@
+package restapi
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/troupeio/troupe/cluster/auditlog"
+	"github.com/troupeio/troupe/internal/redact"
+)
+
+const (
+	// maxAuditText bounds each text of an audit record that a client without a login controls.
+	maxAuditText = 1024
+	// maxAuditBody bounds the request bodies that audit records include.
+	maxAuditBody = 64 << 10
+)
+
+// noteRefusal records a failed login for the audit log and the request log.
+func noteRefusal(r *http.Request, user, reason string) {
+	note(r, func(s *about) { s.user, s.refusal = clip(user), reason })
+}
+
+// recordBody adds the request's body to its audit record. The body must not be a configuration.
+func recordBody(next handler) handler {
+	return func(w http.ResponseWriter, r *request) {
+		if body, err := readBody(r); err == nil && len(body) <= maxAuditBody && json.Valid(body) {
+			note(r.Request, func(s *about) { s.body = body })
+		}
+		next(w, r)
+	}
+}
+
+// logAudit passes a write or a refusal to the audit log. Only the node that the client has called does so.
+func (s *Server) logAudit(r *http.Request, rec *recorder, req *about) {
+	status := cmp.Or(rec.status, http.StatusOK)
+	refused := req.refusal != "" || status == http.StatusUnauthorized || status == http.StatusForbidden
+	writes := !reads(r.Method) && !req.isCheck && req.route != ""
+	if s.opts.Audit == nil || req.fromPeer || !refused && !writes {
+		return
+	}
+	record := auditlog.Record{Time: time.Now().UTC(), Outcome: auditlog.Done, User: req.user, Login: req.login,
+		Address: hostOf(r.RemoteAddr), Method: clip(r.Method), Path: clip(r.URL.EscapedPath()),
+		Connector: clip(req.connector), Status: status, Before: req.before, After: req.after, Changed: req.changed}
+	switch {
+	case refused:
+		var response ErrorResponse
+		_ = json.Unmarshal(rec.failure, &response) // a 401 is plain text
+		record.Outcome, record.Reason = auditlog.Refused, clip(cmp.Or(req.refusal, response.Message))
+	case status >= http.StatusBadRequest:
+		record.Outcome = auditlog.Failed // the message may quote any value of a configuration
+	}
+	if writes { // the query of a read may hold the code of a login
+		record.Query, record.Body = clip(r.URL.RawQuery), mapStrings(req.body, redact.Text)
+	}
+	s.opts.Audit(record)
+}
+
+func clip(text string) string {
+	if len(text) <= maxAuditText {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxAuditText], "") + "…"
+}

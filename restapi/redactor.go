@@ -1,0 +1,217 @@
+package restapi
+
+import (
+	"encoding/json"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/troupeio/troupe/actors/telemetry"
+	"github.com/troupeio/troupe/cluster"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/redact"
+	"github.com/troupeio/troupe/restapi/access"
+)
+
+// keep calls redact for each element of a list, and drops the elements for which it returns false.
+func keep[T any](list *[]T, redact func(*T) bool) {
+	kept := (*list)[:0]
+	for _, element := range *list {
+		if redact(&element) {
+			kept = append(kept, element)
+		}
+	}
+	*list = kept
+}
+
+func (v *redactor) sees(connector string) bool { return v.r.may(access.Viewer, connector) }
+
+func (v *redactor) names(list *[]string) {
+	keep(list, func(name *string) bool { return v.sees(*name) })
+}
+
+func (v *redactor) expanded(all *map[string]ExpandedConnector) {
+	maps.DeleteFunc(*all, func(name string, _ ExpandedConnector) bool { return !v.sees(name) })
+	for name, c := range *all {
+		c.Info.Config = v.config(name, c.Info.Config)
+		v.status(&c.Status)
+		for i := range c.Metrics.Tasks {
+			v.report(name, &c.Metrics.Tasks[i])
+		}
+		if c.Health != nil {
+			v.explanation(c.Health)
+		}
+		(*all)[name] = c
+	}
+}
+
+func (v *redactor) info(i *ConnectorInfo) { i.Config = v.config(i.Name, i.Config) }
+
+func (v *redactor) ownConfig(config *map[string]string) {
+	*config = v.config(v.r.vars["connector"], *config)
+}
+
+func (v *redactor) history(h *History) {
+	for i := range h.Revisions {
+		h.Revisions[i].Config = v.config(h.Name, h.Revisions[i].Config)
+	}
+}
+
+// taskConfigs also masks the secrets that a connector has copied into settings of its own choice.
+func (v *redactor) taskConfigs(tasks *[]taskConfig) {
+	connector := v.r.vars["connector"]
+	own := v.stored(connector)
+	passwords := v.plugins.Passwords(v.ctx, own)
+	for _, t := range *tasks {
+		for key, value := range t.Config {
+			if own[key] != value {
+				value = v.withoutSecrets(connector, value)
+			}
+			t.Config[key] = redact.Value(key, value, passwords[key])
+		}
+	}
+}
+
+// status shows the trace of the connector instance to viewers, because an instance handles no records.
+func (v *redactor) status(s *ConnectorStatus) {
+	s.Connector.Trace = v.withoutSecrets(s.Name, s.Connector.Trace)
+	for i := range s.Tasks {
+		s.Tasks[i].Trace = v.errorText(s.Name, s.Tasks[i].Trace)
+	}
+}
+
+func (v *redactor) taskStatus(s *TaskStatus) { s.Trace = v.errorText(v.r.vars["connector"], s.Trace) }
+
+func (v *redactor) events(list *[]Event) { keep(list, v.event) }
+
+// event redacts an event, and reports whether the user may see it.
+func (v *redactor) event(e *Event) bool {
+	if !v.sees(e.Connector) {
+		return false
+	}
+	// The text of a state, which is in upper case, is the first line of the trace.
+	if e.Task != nil && e.What == strings.ToUpper(e.What) {
+		e.Text = v.errorText(e.Connector, e.Text)
+	} else {
+		e.Text = v.withoutSecrets(e.Connector, e.Text)
+	}
+	return true
+}
+
+func (v *redactor) recentErrors(list *[]cluster.RecentError) {
+	keep(list, func(e *cluster.RecentError) bool {
+		e.Cause = v.errorText(e.Connector, e.Cause)
+		return v.sees(e.Connector)
+	})
+}
+
+func (v *redactor) reports(list *[]cluster.TaskReport) {
+	keep(list, func(t *cluster.TaskReport) bool {
+		v.report(t.Connector, t)
+		return v.sees(t.Connector)
+	})
+}
+
+func (v *redactor) report(connector string, t *cluster.TaskReport) {
+	t.Waiting = v.errorText(connector, t.Waiting)
+	for i := range t.Failures {
+		v.failure(connector, &t.Failures[i])
+	}
+}
+
+func (v *redactor) failure(connector string, f *cluster.FailureReport) {
+	f.Message, f.Record = v.errorText(connector, f.Message), v.withoutSecrets(connector, f.Record)
+	if !v.r.may(access.Operator, connector) {
+		f.Sample = ""
+	}
+}
+
+// ownWords are the causes that the diagnosis describes without quoting an error of a task.
+var ownWords = []advice.Cause{advice.Requested, advice.Starting, advice.NoTasks, advice.Filtered, advice.Throttled,
+	advice.Placement, advice.NodeUnreachable, advice.MissingTopic}
+
+func (v *redactor) explanation(e *cluster.Explanation) {
+	e.Summary = v.withoutSecrets(e.Name, e.Summary)
+	for i := range e.Reasons {
+		r := &e.Reasons[i]
+		quotesTask := r.Of != nil || r.Task != nil && !slices.Contains(ownWords, r.Cause)
+		if quotesTask && !v.r.may(access.Operator, e.Name) {
+			r.What = "Cause: " + strings.ReplaceAll(string(r.Cause), "_", " ") + ". Details: " + withheld
+			if i == 0 {
+				e.Summary = r.What
+			}
+		}
+		for _, text := range []*string{&r.What, &r.Next, &r.Do} {
+			*text = v.withoutSecrets(e.Name, *text)
+		}
+		if r.Of != nil {
+			v.failure(e.Name, r.Of)
+		}
+		v.cures(e.Name, r.Cures)
+	}
+	for i := range e.Warnings {
+		e.Warnings[i].Message = v.withoutSecrets(e.Name, e.Warnings[i].Message)
+	}
+}
+
+func (v *redactor) cures(connector string, cures []advice.Cure) {
+	for i := range cures {
+		cures[i].Text = v.withoutSecrets(connector, cures[i].Text)
+		for key, value := range cures[i].Settings {
+			cures[i].Settings[key] = v.withoutSecrets(connector, value)
+		}
+	}
+}
+
+func (v *redactor) letters(page *cluster.Letters) {
+	for i := range page.Letters {
+		l := &page.Letters[i]
+		l.Message = v.withoutSecrets(page.Name, l.Message)
+		if l.Record != nil {
+			v.allStrings(&l.Record.SourcePartition)
+		}
+	}
+}
+
+// clusterView keeps the response as members, so that an empty list of units stays in it.
+func (v *redactor) clusterView(view *map[string]json.RawMessage) {
+	for _, member := range []string{"units", "moves"} {
+		var list []json.RawMessage
+		if json.Unmarshal((*view)[member], &list) != nil {
+			continue // units=false
+		}
+		keep(&list, func(element *json.RawMessage) bool {
+			var unit UnitName
+			return json.Unmarshal(*element, &unit) == nil && v.sees(unit.Connector)
+		})
+		(*view)[member] = encode(list)
+	}
+}
+
+func (v *redactor) logLines(lines *[]telemetry.LogLine) { keep(lines, v.logLine) }
+
+// logLine redacts a line of the log, and reports whether the user may see it. Lines of the node itself can describe
+// any connector, so only admins see them.
+func (v *redactor) logLine(l *telemetry.LogLine) bool {
+	if l.Connector == "" || !v.sees(l.Connector) {
+		return false
+	}
+	if !v.r.may(access.Operator, l.Connector) {
+		fromJVM := l.Attributes["thread"] != nil || l.Attributes["jvm"] != nil
+		// Troupe reports the progress of a task at INFO, with its values in attributes. Other levels quote errors.
+		if fromJVM || l.Task != nil && l.Level != slog.LevelInfo.String() {
+			l.Message = withheld
+		}
+		l.Attributes = nil
+	}
+	l.Message = v.withoutSecrets(l.Connector, l.Message)
+	for key, value := range l.Attributes {
+		if !v.r.may(access.Editor, l.Connector) {
+			l.Attributes[key] = json.RawMessage(mapStrings(encode(value), func(s string) string {
+				return v.withoutSecrets(l.Connector, redact.Value(key, s, false))
+			}))
+		}
+	}
+	return true
+}
