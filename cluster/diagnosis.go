@@ -38,9 +38,9 @@ type Explanation struct {
 	State   string       `json:"state"`
 	Health  string       `json:"health"`
 	Healthy bool         `json:"healthy"`
-	Cause   advice.Cause `json:"cause"`   // of the first reason
-	Summary string       `json:"summary"` // one line that begins with the cause
-	Quoted  string       `json:"-"`       // the part of Summary that may quote a record, or ""
+	Cause   advice.Cause `json:"cause"`            // of the first reason
+	Summary string       `json:"summary"`          // one line that begins with the cause
+	Quoted  string       `json:"quoted,omitempty"` // the part of Summary that may quote a record, or ""
 	// Reasons are the connector's problems, the worst first.
 	Reasons []Reason `json:"reasons"`
 	// Warnings concern the configuration and do not affect Health. The list of all connectors has none.
@@ -62,7 +62,7 @@ type Reason struct {
 	Worker string       `json:"worker_id,omitempty"`
 	Since  *time.Time   `json:"since"`
 	What   string       `json:"what"`
-	Quoted string       `json:"-"` // the part of What that may quote a record, or ""
+	Quoted string       `json:"quoted,omitempty"` // the part of What that may quote a record, or ""
 	// Stage is the part at fault: connector, kafka, dlq, a converter's setting, or transforms.ALIAS.
 	Stage  string         `json:"stage,omitempty"`
 	Of     *FailureReport `json:"failure"`

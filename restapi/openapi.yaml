@@ -2197,6 +2197,9 @@ components:
         summary:
           type: string
           description: One line that begins with the cause.
+        quoted:
+          type: string
+          description: The part of summary that quotes an error. Viewers do not get it if a task reported the error.
         warnings:
           type: array
           description: Settings that are probably mistakes. Empty in the list of all connectors.
@@ -2277,6 +2280,9 @@ components:
         cause:
           type: string
           description: A cause code, as in the metric troupe_connector_health.
+        quoted:
+          type: string
+          description: The part of what that quotes an error. Viewers do not get it if a task reported the error.
         stage:
           type: string
           description: The part at fault. One of connector, kafka, dlq, a converter's setting, or transforms.ALIAS.

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"log/slog"
 	"maps"
-	"slices"
 	"strings"
 
 	"github.com/troupeio/troupe/actors/telemetry"
@@ -115,6 +114,10 @@ func (v *redactor) reports(list *[]cluster.TaskReport) {
 
 func (v *redactor) report(connector string, t *cluster.TaskReport) {
 	t.Waiting = v.errorText(connector, t.Waiting)
+	for i := range t.Waits {
+		t.Waits[i].Text = v.errorText(connector, t.Waits[i].Text)
+		v.cures(connector, t.Waits[i].Advice.Cures)
+	}
 	for i := range t.Failures {
 		v.failure(connector, &t.Failures[i])
 	}
@@ -125,24 +128,26 @@ func (v *redactor) failure(connector string, f *cluster.FailureReport) {
 	if !v.r.may(access.Operator, connector) {
 		f.Sample = ""
 	}
+	v.cures(connector, f.Advice.Cures)
 }
 
-// ownWords are the causes that the diagnosis describes without quoting an error of a task.
-var ownWords = []advice.Cause{advice.Requested, advice.Starting, advice.NoTasks, advice.Filtered, advice.Throttled,
-	advice.Placement, advice.NodeUnreachable, advice.MissingTopic}
-
+// explanation shows the errors of the connector instance to viewers, as status does.
 func (v *redactor) explanation(e *cluster.Explanation) {
-	e.Summary = v.withoutSecrets(e.Name, e.Summary)
-	for i := range e.Reasons {
-		r := &e.Reasons[i]
-		quotesTask := r.Of != nil || r.Task != nil && !slices.Contains(ownWords, r.Cause)
-		if quotesTask && !v.r.may(access.Operator, e.Name) {
-			r.What = "Cause: " + strings.ReplaceAll(string(r.Cause), "_", " ") + ". Details: " + withheld
-			if i == 0 {
-				e.Summary = r.What
+	ofTask := func(r *cluster.Reason) bool { return r.Task != nil || r.Of != nil }
+	if !v.r.may(access.Operator, e.Name) {
+		if len(e.Reasons) == 0 || ofTask(&e.Reasons[0]) {
+			withholdQuote(&e.Summary, &e.Quoted, e.Cause)
+		}
+		for i := range e.Reasons {
+			if r := &e.Reasons[i]; ofTask(r) {
+				withholdQuote(&r.What, &r.Quoted, r.Cause)
 			}
 		}
-		for _, text := range []*string{&r.What, &r.Next, &r.Do} {
+	}
+	e.Summary, e.Quoted = v.withoutSecrets(e.Name, e.Summary), v.withoutSecrets(e.Name, e.Quoted)
+	for i := range e.Reasons {
+		r := &e.Reasons[i]
+		for _, text := range []*string{&r.What, &r.Quoted, &r.Next, &r.Do} {
 			*text = v.withoutSecrets(e.Name, *text)
 		}
 		if r.Of != nil {
@@ -153,6 +158,21 @@ func (v *redactor) explanation(e *cluster.Explanation) {
 	for i := range e.Warnings {
 		e.Warnings[i].Message = v.withoutSecrets(e.Name, e.Warnings[i].Message)
 	}
+}
+
+// withholdQuote replaces the quotation in a text by the kind of its cause.
+func withholdQuote(text, quoted *string, cause advice.Cause) {
+	if *quoted == "" {
+		return
+	}
+	substitute := withheld
+	if cause != advice.None && cause != advice.Other {
+		substitute = strings.ReplaceAll(string(cause), "_", " ") + " " + withheld
+	}
+	if strings.Contains(*text, *quoted) {
+		substitute = strings.ReplaceAll(*text, *quoted, substitute)
+	}
+	*text, *quoted = substitute, ""
 }
 
 func (v *redactor) cures(connector string, cures []advice.Cure) {

@@ -59,7 +59,7 @@ func TestViewersSeeOnlyKnownTexts(t *testing.T) {
 	withoutRecords := strings.Fields(`
 		ConnectorInfo.Name ConnectorInfo.Type TaskID.Connector ConnectorStatus.Name ConnectorStatus.Type
 		InstanceStatus.State InstanceStatus.WorkerID InstanceStatus.Version ConnectorMetrics.Silent
-		TaskReport.Connector TaskReport.Node TaskReport.Worker TaskReport.State
+		TaskReport.Connector TaskReport.Node TaskReport.Worker TaskReport.State TaskReport.FilteredBy Advice.Cause
 		FailureReport.Then FailureReport.Exception FailureReport.Setting FailureReport.Stage FailureReport.Class
 		FailureReport.Record
 		Explanation.Name Explanation.Type Explanation.State Explanation.Health Explanation.Cause Explanation.Silent
@@ -112,6 +112,11 @@ func TestRedaction(t *testing.T) {
 			return redactAs(t, grants, []cluster.TaskReport{{Connector: "other"}, {Connector: "a", Waiting: text}},
 				(*redactor).reports)
 		}, viewers, operators},
+		{"diagnosis", func(grants string) string {
+			reason := cluster.Reason{Task: &task, Cause: "bad_record", What: "2 skipped: " + text + ".", Quoted: text}
+			return redactAs(t, grants, cluster.Explanation{Name: "a", Cause: reason.Cause, Summary: reason.What,
+				Quoted: text, Reasons: []cluster.Reason{reason}}, (*redactor).explanation)
+		}, "2 skipped: bad record " + withheld + ".", operators},
 		{"logs", func(grants string) string {
 			return redactAs(t, grants, []telemetry.LogLine{{Connector: "other"}, {Message: "other"},
 				{Connector: "a", Task: &task, Level: "ERROR", Message: text},
