@@ -41,9 +41,10 @@ type TaskReport struct {
 	// lacks Waits and the other fields of this group.
 	Read               *int64   `json:"read,omitempty"`
 	Filtered           int64    `json:"filtered"`
-	FilteredBy         []string `json:"filtered_by,omitempty"` // aliases of native transforms that dropped records
+	FilteredBy         []string `json:"filtered_by,omitempty"`  // aliases of native transforms that dropped records
+	EmptyTopics        bool     `json:"empty_topics,omitempty"` // no assigned partition has ever had a record
 	DeadLetterFailures int64    `json:"dead_letter_failures,omitempty"`
-	NoProgress         bool     `json:"no_progress,omitempty"` // no record was written since the last failure
+	NoProgress         bool     `json:"no_progress,omitempty"` // see [stats.Metrics.NoProgress]
 
 	Partitions    int      `json:"partitions,omitempty"`  // assigned to a sink task
 	LagRecords    *int64   `json:"lag_records"`           // of a sink; nil: it isn't known

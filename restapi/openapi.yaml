@@ -2451,7 +2451,10 @@ components:
           description: Skipped records that the dead letter queue did not accept.
         no_progress:
           type: boolean
-          description: The task has failed and has written no record since.
+          description: The task has failed and has had no record acknowledged or committed since.
+        empty_topics:
+          type: boolean
+          description: No partition of the sink task has ever had a record.
         stalled_since:
           type:
           - string

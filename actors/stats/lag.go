@@ -317,6 +317,18 @@ func (l *Lag) Listed(tp connectors.TopicPartition, end, committed, reset int64) 
 	b.end, b.confirmed = max(end, b.read), time.Now()
 }
 
+// Empty reports whether the task has partitions, and Kafka has confirmed that each one ends at offset 0.
+func (l *Lag) Empty() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, b := range l.parts {
+		if b.confirmed.IsZero() || b.end > 0 {
+			return false
+		}
+	}
+	return len(l.parts) > 0
+}
+
 // HasNoPosition reports whether the position of any partition is unknown.
 func (l *Lag) HasNoPosition() bool {
 	l.mu.Lock()

@@ -44,16 +44,21 @@ type Metrics struct {
 	finishedAtFailure atomic.Pointer[int64] // nil: the task has not failed
 }
 
-// finished returns the number of records that were written to Kafka or put.
-func (m *Metrics) finished() int64 { return m.Written.Load() + m.Sent.Load() }
-
 // MarkFailure notes that a run has ended with a failure.
-func (m *Metrics) MarkFailure() { m.finishedAtFailure.Store(new(m.finished())) }
+func (m *Metrics) MarkFailure() { m.finishedAtFailure.Store(new(m.Written.Load() + m.Read.Load())) }
 
-// NoProgress reports whether the task has failed and has written no record since.
+// NoProgress reports whether the task has failed and has finished no record since. A source's record is finished when
+// Kafka has acknowledged it, and a sink's when its offset is committed: a sink that buffers can accept the same
+// records in every run, and fail each time that it flushes them.
 func (m *Metrics) NoProgress() bool {
 	at := m.finishedAtFailure.Load()
-	return at != nil && *at == m.finished()
+	if at == nil {
+		return false
+	}
+	if read := m.Read.Load(); read > 0 {
+		return read-m.Active.Load() <= *at
+	}
+	return m.Written.Load() == *at
 }
 
 // ResetLevels clears the gauges of a run that has ended.

@@ -125,6 +125,8 @@ func TestExplain(t *testing.T) {
 		{"a sink that is behind", []change{config("throttle.records.per.second", "12"),
 			func(_ *Facts, r *cluster.TaskReport) { r.Rate, r.LagRecords = 12, new(int64(2589)) }},
 			"RUNNING RUNNING none", "It runs at 12 records per second, 2,589 records behind. throttle.records", ""},
+		{"empty topics", []change{func(_ *Facts, r *cluster.TaskReport) { r.EmptyTopics = true }},
+			"RUNNING RUNNING none", "It runs, but its topics have never had a record.", ""},
 		{"an unknown lag", []change{unknownLag}, "RUNNING RUNNING none",
 			"It runs at 0 records per second. Its lag is unknown.", ""},
 		{"an idle source", []change{source}, "RUNNING RUNNING none", "It runs. Its tasks have returned no record", ""},
@@ -218,6 +220,9 @@ func TestExplain(t *testing.T) {
 		{"restarted and idle for long", []change{source, refused, restarted(2 * time.Minute)}, "RUNNING RUNNING none",
 			"It runs. Its tasks have returned no record since they started. Task 0 has moved no record since it failed", ""},
 		{"restarted and caught up", []change{refused, restarted(time.Second)}, "RUNNING RUNNING none", "It runs and", ""},
+		{"restarted and only buffering", []change{refused, restarted(time.Second),
+			func(_ *Facts, r *cluster.TaskReport) { r.InFlight = 9 }},
+			"RUNNING RESTARTING authentication connector", "password authentication failed", "credentials"},
 		{"restarted with progress", []change{source, refused}, "RUNNING RUNNING none", "It runs.", ""},
 
 		{"waits on an old node", []change{oldNode, taskIs("RUNNING", cluster.WaitingTrace(

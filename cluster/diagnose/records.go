@@ -178,6 +178,11 @@ func (f *Facts) sinkFlow(sum totals) string {
 		return text
 	case sum.rate > 0:
 		return "It runs at " + rate(sum.rate) + " and is caught up."
+	case assigned && !slices.ContainsFunc(f.Reports, func(r cluster.TaskReport) bool {
+		return r.Partitions > 0 && !r.EmptyTopics
+	}):
+		// Brokers may have created a misspelled topic when the consumer asked for it.
+		return "It runs, but its topics have never had a record. If that is unexpected, check their names."
 	}
 	return "It runs and is caught up with its topics."
 }

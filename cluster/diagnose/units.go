@@ -159,7 +159,7 @@ func (f *Facts) running(task int, s cluster.InstanceStatus, report *cluster.Task
 		return f.unreported(task)
 	case !report.NoProgress || report.Since == nil || f.Now.Sub(*report.Since) >= probation:
 		return nil
-	case report.LagRecords != nil && *report.LagRecords == 0:
+	case report.LagRecords != nil && *report.LagRecords == 0 && report.InFlight == 0:
 		return nil // the sink has started, and no record is left that could fail again
 	}
 	failure := lastFailure(report)

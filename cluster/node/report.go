@@ -74,6 +74,7 @@ func (h local) report(t *worker.TaskInfo, now time.Time) cluster.TaskReport {
 	case connectors.SinkKind:
 		r.Partitions = int(m.Partitions.Load())
 		r.LagRecords, r.LagSeconds = m.Lag.Total()
+		r.EmptyTopics = m.Lag.Empty()
 		if topics := t.Config["topics"]; strings.TrimSpace(topics) == "" || strings.ContainsAny(topics, ",$") {
 			r.TopicLags = m.Lag.ByTopic()
 		}
