@@ -76,6 +76,8 @@ type Reason struct {
 type Warning struct {
 	Setting string `json:"setting"`
 	Message string `json:"message"`
+	// Suggestion is the setting that was probably meant, or "".
+	Suggestion string `json:"suggestion,omitempty"`
 }
 
 // BrokenLink reports that the REST requests of one node to another fail.

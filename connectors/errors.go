@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupeio/troupe/codec"
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // Class is the kind of a failure; it decides what the supervisor does.
@@ -57,7 +58,7 @@ func (e *Error) Error() string {
 	case e.Class == Configuration && strings.Contains(e.Msg, e.Cause.Error()): // from ConfigError with %w
 		return e.Msg
 	}
-	return e.Msg + ": " + e.Cause.Error()
+	return strings.TrimRight(e.Msg, ".: ") + ": " + e.Cause.Error()
 }
 
 // Unwrap returns the cause.
@@ -158,7 +159,7 @@ func statedClass(err error) Class {
 // JavaClass returns the name of the exception class that Kafka Connect would
 // show for err.
 func JavaClass(err error) string {
-	switch e := err.(type) { //nolint:errorlint // Java shows the exception itself, not its cause
+	switch e := advice.Without(err).(type) { //nolint:errorlint // Java shows the exception itself, not its cause
 	case *Error:
 		if e.JavaClass != "" {
 			return e.JavaClass

@@ -1,6 +1,6 @@
 package connectors
 
-// Waiter is implemented by the worker's task contexts, not by every one.
+// Waiter is implemented by the worker's task and connector contexts, but not by every context.
 type Waiter interface {
 	// Waiting says what the task waits for and where that is set, such as "the file
 	// /data/in.csv (setting file) is not there". The worker logs it once, then seldom, and

@@ -1177,6 +1177,65 @@ paths:
           $ref: '#/components/responses/Failure'
         '503':
           $ref: '#/components/responses/Unavailable'
+  /plugins:
+    get:
+      operationId: summarizePlugins
+      tags:
+      - plugins
+      summary: Each plugin once, with a description
+      responses:
+        '200':
+          description: Sinks, sources, then the other kinds.
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  $ref: '#/components/schemas/PluginSummary'
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
+  /config/check:
+    post:
+      operationId: checkConfig
+      tags:
+      - plugins
+      summary: The errors and warnings of a configuration
+      description: Stores nothing. References to config providers are resolved.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ConfigInput'
+            example:
+              name: rows
+              connector.class: FileStreamSource
+              topic: t
+      responses:
+        '200':
+          description: The worker accepts the configuration if errors is empty.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ConfigCheck'
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '413':
+          $ref: '#/components/responses/TooLarge'
+        '415':
+          $ref: '#/components/responses/UnsupportedMediaType'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
   /admin/loggers:
     get:
       operationId: listLoggers
@@ -2830,6 +2889,57 @@ components:
           - header_converter
         version:
           type: string
+    PluginSummary:
+      type: object
+      required: [class, name, type, version, builtin, description, also]
+      properties:
+        class:
+          type: string
+        name:
+          type: string
+          description: The shortest name that a configuration can use.
+        type:
+          type: string
+        version:
+          type: string
+        builtin:
+          type: boolean
+        description:
+          type: string
+          description: One sentence; empty for a plugin from plugin.path.
+        also:
+          type: array
+          description: Other vendors' classes that the same built-in connector implements.
+          items:
+            type: string
+        default_for:
+          type: array
+          description: The settings, such as value.converter, for which this worker uses the plugin by default.
+          items:
+            type: string
+    ConfigCheck:
+      type: object
+      required: [errors, warnings]
+      properties:
+        errors:
+          type: array
+          items:
+            $ref: '#/components/schemas/Finding'
+        warnings:
+          type: array
+          items:
+            $ref: '#/components/schemas/Finding'
+    Finding:
+      type: object
+      required: [setting, message]
+      properties:
+        setting:
+          type: string
+        message:
+          type: string
+        suggestion:
+          type: string
+          description: The setting that was probably meant.
     Key:
       type: object
       required:

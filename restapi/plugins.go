@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"strings"
+
+	"github.com/troupeio/troupe/cluster"
 )
 
 // Plugins is what the gateway asks about plugins: their list, their settings and
@@ -21,6 +23,9 @@ type Plugins interface {
 	Resolve(ctx context.Context, config map[string]string) (map[string]string, error)
 	// Passwords returns the settings of a configuration that have, or may have, the type PASSWORD.
 	Passwords(ctx context.Context, config map[string]string) map[string]bool
+	// Review returns the errors and the warnings of a configuration.
+	Review(ctx context.Context, config map[string]*string) cluster.ConfigCheck
+	Summaries(ctx context.Context) []cluster.PluginSummary
 }
 
 // pluginAPI handles /connector-plugins.
@@ -62,5 +67,24 @@ func (a *pluginAPI) validate(w http.ResponseWriter, r *request) {
 			writeJSON(w, http.StatusOK, out)
 		}
 		return err
+	})
+}
+
+// check serves POST /config/check.
+func (a *pluginAPI) check(w http.ResponseWriter, r *request) {
+	a.runner.within(w, r, func(ctx context.Context) error {
+		config, _, err := orderedConfigBody(r)
+		if err == nil {
+			writeJSON(w, http.StatusOK, a.plugins.Review(ctx, config))
+		}
+		return err
+	})
+}
+
+// summaries serves GET /plugins.
+func (a *pluginAPI) summaries(w http.ResponseWriter, r *request) {
+	a.runner.within(w, r, func(ctx context.Context) error {
+		writeJSON(w, http.StatusOK, a.plugins.Summaries(ctx))
+		return nil
 	})
 }

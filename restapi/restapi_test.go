@@ -66,6 +66,14 @@ type fakePlugins struct{ Plugins }
 
 func (fakePlugins) List(context.Context, bool) any { return []string{} }
 
+func (fakePlugins) Review(context.Context, map[string]*string) cluster.ConfigCheck {
+	return cluster.ConfigCheck{Errors: []cluster.Warning{}, Warnings: []cluster.Warning{}}
+}
+
+func (fakePlugins) Summaries(context.Context) []cluster.PluginSummary {
+	return []cluster.PluginSummary{}
+}
+
 func (fakePlugins) Check(_ context.Context, config map[string]*string) (map[string]string, error) {
 	out := make(map[string]string)
 	for k, v := range config {

@@ -27,7 +27,7 @@ var expectedRoles = map[string][]string{
 	"viewer": {
 		"GET /", "GET /health", "GET /health/ready", "GET /metrics", "GET /connectors", "GET /cluster",
 		"GET /cluster/tasks", "GET /logs", "GET /errors", "GET /events",
-		"GET /connector-plugins", "GET /connector-plugins/{plugin}/config",
+		"GET /connector-plugins", "GET /connector-plugins/{plugin}/config", "GET /plugins",
 		"GET /connectors/{connector}", "GET /connectors/{connector}/config", "GET /connectors/{connector}/status",
 		"GET /connectors/{connector}/tasks", "GET /connectors/{connector}/tasks/{task:int}/status",
 		"GET /connectors/{connector}/topics", "GET /connectors/{connector}/lag", "GET /connectors/{connector}/audit",
@@ -45,6 +45,7 @@ var expectedRoles = map[string][]string{
 		"PUT /connectors/{connector}/config", "PATCH /connectors/{connector}/config",
 		"PATCH /connectors/{connector}/offsets", "DELETE /connectors/{connector}/offsets",
 		"PUT /connectors/{connector}/topics/reset", "PUT /connector-plugins/{plugin}/config/validate",
+		"POST /config/check",
 	},
 	"admin": {
 		"POST /cluster/nodes/{node}/drain", "POST /cluster/nodes/{node}/undrain",

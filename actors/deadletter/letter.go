@@ -15,6 +15,7 @@ import (
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/preview"
 )
 
 // noteHeader is the header that has a letter's note.
@@ -56,7 +57,8 @@ func (n *Note) header() kgo.RecordHeader {
 func (d *Writer) noteOf(r *pipeline.Report, source *SourcePlace) Note {
 	n := Note{ID: fmt.Sprintf("%s-%d@%d", r.Raw.Topic, r.Raw.Partition, r.Raw.Offset), Tries: 1,
 		At: time.Now().UnixMilli(), Connector: d.Task.Connector, Task: d.Task.Task,
-		Stage: string(r.Stage), Class: r.Class, Exception: supervise.CauseClass(r.Err), Message: supervise.Cause(r.Err), Topic: r.Raw.Topic, Partition: r.Raw.Partition, Offset: r.Raw.Offset, Timestamp: r.Raw.Timestamp}
+		Stage: string(r.Stage), Class: r.Class, Exception: supervise.CauseClass(r.Err), Message: r.Cause(),
+		Topic: r.Raw.Topic, Partition: r.Raw.Partition, Offset: r.Raw.Offset, Timestamp: r.Raw.Timestamp}
 	if d.Hide != nil {
 		n.Message = d.Hide(n.Message)
 	}
@@ -112,24 +114,14 @@ type Letter struct {
 	Note Note
 	Raw  pipeline.Raw // the record as it was before it failed
 	Size int          // of the value, in bytes
+
+	Key, Value preview.Excerpt // set by Shorten
 }
 
-// shownBytes are more than anybody is shown of a key or value.
-const shownBytes = 1000
-
-// Shorten drops the headers, and cuts the key and value to the length that a preview shows.
+// Shorten replaces the key, the value and the headers with what a preview needs.
 func (l *Letter) Shorten() {
-	for _, b := range []*[]byte{&l.Raw.Key, &l.Raw.Value} {
-		var envelope struct{ Schema, Payload json.RawMessage }
-		if bytes.HasPrefix(*b, []byte("{")) && json.Unmarshal(*b, &envelope) == nil && envelope.Schema != nil && envelope.Payload != nil {
-			*b = envelope.Payload // the schema comes first, and is long
-		}
-		if len(*b) > shownBytes {
-			*b = (*b)[:shownBytes]
-		}
-		*b = bytes.Clone(*b) // what came with it is let go, too
-	}
-	l.Raw.Headers = nil
+	l.Key, l.Value = preview.Take(l.Raw.Key), preview.Take(l.Raw.Value)
+	l.Raw.Key, l.Raw.Value, l.Raw.Headers = nil, nil, nil
 }
 
 // Parse reads a record of a dead letter queue, which Troupe, Kafka Connect or any other producer may have written.

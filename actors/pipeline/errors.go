@@ -9,10 +9,11 @@ import (
 	"runtime/debug"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/errtext"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
@@ -28,70 +29,6 @@ const (
 	TaskPut         Stage = "TASK_PUT"
 	KafkaProduce    Stage = "KAFKA_PRODUCE"
 )
-
-// Report is one failed operation on one record.
-type Report struct {
-	Stage  Stage
-	Class  string       // Java class name of the executing plugin
-	Record *data.Record // source: the original record; nil for sinks
-	Raw    *Raw         // sink: the consumed record; nil for sources
-	Err    error
-	Trail  Trail // the batch's; nil: there are no traces
-}
-
-// Where says which record it is.
-func (r *Report) Where() string {
-	switch {
-	case r.Raw != nil:
-		return fmt.Sprintf("record %s-%d@%d", r.Raw.Topic, r.Raw.Partition, r.Raw.Offset)
-	case r.Record != nil:
-		return fmt.Sprintf("the record at source offset %s of %s", data.OfMap(r.Record.SourceOffset.Map()), data.OfMap(r.Record.SourcePartition))
-	}
-	return "a record"
-}
-
-// Sample returns the form of the record's value without what it says: each letter is an x,
-// each digit a 9.
-func (r *Report) Sample() string {
-	var text string
-	switch {
-	case r.Raw != nil && r.Stage == KeyConverter:
-		text = string(r.Raw.Key[:min(len(r.Raw.Key), sampleLen)])
-	case r.Raw != nil:
-		text = string(r.Raw.Value[:min(len(r.Raw.Value), sampleLen)])
-	case r.Record != nil:
-		text = r.Record.Value.String()
-	}
-	return Redact(text)
-}
-
-// Redact returns the form of a text's beginning.
-func Redact(text string) string { return Shorten(form(text)) }
-
-// form returns a text without what it says: each letter is an x, each digit a 9.
-func form(text string) string {
-	return strings.Map(func(c rune) rune {
-		switch {
-		case unicode.IsDigit(c):
-			return '9'
-		case unicode.IsLetter(c):
-			return 'x'
-		case !unicode.IsPrint(c):
-			return '\uFFFD'
-		}
-		return c
-	}, text)
-}
-
-// Shorten cuts a text that is longer than what is shown of a record.
-func Shorten(text string) string {
-	if r := []rune(text); len(r) > sampleLen {
-		return string(r[:sampleLen]) + "…"
-	}
-	return text
-}
-
-const sampleLen = 100
 
 // Reporter takes note of a failed record: the log reporter, the dead letter
 // queue. It is called before the task fails or goes on.
@@ -143,7 +80,8 @@ func (e *Errors) Handle(ctx context.Context, r Report, again func(*Report) error
 	begun := time.Now()
 	defer e.waiting("")
 	for k := 0; again != nil && e.RetryTimeout != 0 && connectors.IsRetriable(err); k++ {
-		e.waiting(fmt.Sprintf("%s (%s) failed and is tried again, as errors.retry.timeout says: %v", r.Stage, r.Class, err))
+		e.waiting(fmt.Sprintf("%s; stage %s (%s) is retried within errors.retry.timeout",
+			errtext.Line("", err), r.Stage, r.Class))
 		d := e.delay(k)
 		if e.RetryTimeout > 0 {
 			left := e.RetryTimeout - time.Since(begun)
@@ -172,8 +110,7 @@ func (e *Errors) Handle(ctx context.Context, r Report, again func(*Report) error
 	if r.Stage != TaskPut && connectors.IsOutage(err) { // a record that a task reports is the task's to judge
 		// Kafka Connect would skip this record and, as long as the outage lasts, every
 		// other. The task fails instead and is started again, later and later.
-		return false, &connectors.Error{JavaClass: connectors.ConnectException, Class: connectors.Transient,
-			Msg: fmt.Sprintf("%s (%s) needs something that does not answer or refuses everybody", r.Stage, r.Class), Cause: err}
+		return false, r.outage()
 	}
 	// A retriable error of an operation whose time is up is skipped without regard
 	// to tolerance, as Kafka Connect does it (spec: runtime §9). What a task or the
@@ -188,6 +125,7 @@ func (e *Errors) Handle(ctx context.Context, r Report, again func(*Report) error
 		rep.Report(ctx, r)
 	}
 	if then == EndsTask {
+		r.sample, r.Converted = r.Sample(), nil // the error outlives the batch
 		return false, &PoisonError{Report: r, Mismatch: r.mismatch()}
 	}
 	e.Counters.Skipped.Add(1)
@@ -224,15 +162,15 @@ func (p *PoisonError) Unwrap() error { return p.Report.Err }
 // JavaClass implements what [connectors.JavaClass] looks for.
 func (p *PoisonError) JavaClass() string { return connectors.ConnectException }
 
+// Advice returns the advice of the report.
+func (p *PoisonError) Advice() advice.Advice { return p.Report.Advice() }
+
 // Explain says in plain words what failed, where, under which setting, and what
 // to do next.
 func (p *PoisonError) Explain() string {
-	do := ""
-	if p.Mismatch != nil {
-		do = p.Mismatch.Do + ". "
-	}
-	return do + fmt.Sprintf("Stage %s (%s) could not take %s. Set errors.tolerance=all to skip such records (with errors.deadletterqueue.topic.name to keep them), or mend the record or the setting and restart the task.",
-		p.Report.Stage, p.Report.Class, p.Report.Where())
+	return strings.TrimSpace(fmt.Sprintf("%s Stage %s (%s) could not take %s. To skip such records and keep them, "+
+		"set errors.tolerance=all and errors.deadletterqueue.topic.name. Otherwise, fix the cause and restart the task.",
+		p.Advice().Text(), p.Report.Stage, p.Report.Class, p.Report.Where()))
 }
 
 // PanicError is a panic of plugin code, as an error.

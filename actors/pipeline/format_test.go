@@ -1,39 +1,143 @@
 package pipeline
 
 import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/troupeio/troupe/codec"
+	"github.com/troupeio/troupe/codec/avro"
+	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/codec/json"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
-// TestMismatch: what a converter can't read is named by its first bytes, and so is the
-// setting that reads it; nothing is said where the format is right.
+// firstFailure converts batches of values, which begin at an offset, until a record fails.
+func firstFailure(t *testing.T, value Side, offset int64, batches [][]string) *PoisonError {
+	t.Helper()
+	text, err := codec.NewStringConverter(nil, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &Converters{Key: Side{Converter: text}, Value: value, Errors: &Errors{Counters: &Counters{}}}
+	for _, values := range batches {
+		b := &Batch{Records: make([]data.Record, len(values))}
+		b.Reset(len(values))
+		for _, v := range values {
+			b.Raw = append(b.Raw, Raw{Topic: "t", Offset: offset, Value: []byte(v)})
+			offset++
+		}
+		if poison, ok := errors.AsType[*PoisonError](c.FromRaw(t.Context(), b)); ok {
+			return poison
+		}
+	}
+	t.Fatal("no record failed")
+	return nil
+}
+
+// TestMismatch: the cause names the format that a converter cannot read. Another converter is advised only if it
+// cannot garble the other records, and can be applied unchanged only if the topic is known to be in its format.
 func TestMismatch(t *testing.T) {
-	const avro, json = "io.confluent.connect.avro.AvroConverter", "org.apache.kafka.connect.json.JsonConverter"
-	for _, tt := range []struct {
-		name, class, value string
-		stage              Stage
-		want, do           string
+	const (
+		object, envelope = `{"id":1}`, `{"schema":{"type":"int32"},"payload":1}`
+		wire             = "\x00\x00\x00\x00\x07\x02\x04"
+		toJSON           = "Set value.converter=org.apache.kafka.connect.json.JsonConverter and value.converter.schemas.enable="
+	)
+	type batches = [][]string
+	for name, row := range map[string]struct {
+		converter string
+		offset    int64
+		in        batches
+		cause     string // its start, after "value.converter is "
+		action    advice.Action
+		cure      string // its start
 	}{
-		{"JSON for Avro", avro, `{"id": 1}`, ValueConverter, "value.converter is AvroConverter, and the record's value is not in its format but JSON text", "JsonConverter and value.converter.schemas.enable=false"},
-		{"JSON with a schema", avro, `{"schema": {"type": "int32"}, "payload": 1}`, ValueConverter, "but JSON text", "value.converter.schemas.enable=true"},
-		{"text for Avro", avro, "hello", KeyConverter, "key.converter is AvroConverter, and the record's key is not in its format but plain text", "key.converter=org.apache.kafka.connect.storage.StringConverter"},
-		{"Avro for JSON", json, "\x00\x00\x00\x00\x07\x02\x04", ValueConverter, "but in that of a schema registry", "value.converter.schema.registry.url"},
-		{"text for JSON", json, "hello", ValueConverter, "but plain text", "StringConverter"},
-		{"its own format", json, `{"id": 1}`, ValueConverter, "", ""},
-		{"broken JSON", json, `{id: 1}`, ValueConverter, "", ""},
-		{"a number", "org.apache.kafka.connect.converters.LongConverter", "12", ValueConverter, "", ""},
-		{"a transform", avro, "hello", Transformation, "", ""},
-		{"nothing", avro, "", ValueConverter, "", ""},
+		"JSON for Avro": {"Avro", 0, batches{{object}},
+			"AvroConverter, but the record's value is JSON text without a schema: Unknown magic byte! (Failed to", "set", toJSON + "false"},
+		"an envelope for Avro": {"Avro", 0, batches{{envelope}}, "AvroConverter, but", "set", toJSON + "true"},
+		"JSON without its schema": {"envelopes", 0, batches{{object, object}},
+			"JsonConverter with schemas.enable=true, but the record's value is JSON text without a schema", "set", toJSON + "false"},
+		"one record without its schema": {"envelopes", 0, batches{{envelope, object}}, "JsonConverter with", "", ""},
+		"Avro for JSON": {"Json", 0, batches{{wire}},
+			"JsonConverter, but the record's value is in the wire format of a schema registry", "edit", "If all records"},
+		"text for JSON": {"Json", 0, batches{{"a", "b", "c"}}, "JsonConverter, but the record's value is plain text: ",
+			"set", "Set value.converter=org.apache.kafka.connect.storage.StringConverter."},
+		"after good records": {"Json", 0, batches{{object, "id=8"}},
+			"JsonConverter, but the record's value is plain text, unlike other records", "", ""},
+		"after a good batch":   {"Json", 0, batches{{object}, {"a", "b", "c"}}, "JsonConverter, but", "", ""},
+		"before good records":  {"Json", 0, batches{{"a", "b", "c", object}}, "JsonConverter, but", "", ""},
+		"after a restart":      {"Json", 7, batches{{"a", "b", "c"}}, "JsonConverter, but", "edit", "Only if all records"},
+		"a single record":      {"Json", 0, batches{{"a"}}, "JsonConverter, but", "edit", "Only if all records"},
+		"broken JSON":          {"Json", 0, batches{{`{id: 1}`}}, "", "", ""},
+		"nothing":              {"Avro", 0, batches{{""}}, "", "", ""},
+		"text for a long":      {"Long", 0, batches{{"12"}}, "", "", ""},
+		"JSON of another form": {"envelopes", 0, batches{{`{"schema":{"type":"x"},"payload":1}`}}, "", "", ""},
 	} {
-		t.Run(tt.name, func(t *testing.T) {
-			r := Report{Stage: tt.stage, Class: tt.class, Raw: &Raw{Key: []byte(tt.value), Value: []byte(tt.value)}}
-			got := r.mismatch()
-			if got == nil {
-				got = &Mismatch{}
+		t.Run(name, func(t *testing.T) {
+			poison := firstFailure(t, sideOf(t, row.converter), row.offset, row.in)
+			cause, a := poison.Report.Cause(), poison.Advice()
+			if rest, ok := strings.CutPrefix(cause, "value.converter is "); ok != (row.cause != "") ||
+				!strings.HasPrefix(rest, row.cause) {
+				t.Errorf("the cause is %s", cause)
 			}
-			if !strings.HasSuffix(got.Text, tt.want) || !strings.Contains(got.Do, tt.do) || tt.want == "" && *got != (Mismatch{}) {
-				t.Errorf("%+v, want %s and %s", *got, tt.want, tt.do)
+			if row.cure == "" {
+				if a.Cause != advice.BadRecord || len(a.Cures) > 0 || strings.Contains(poison.Explain(), "converter=") {
+					t.Errorf("the advice is %+v: %s", a, poison.Explain())
+				}
+			} else if a.Cause != advice.WrongFormat || a.Cures[0].Action != row.action ||
+				!strings.HasPrefix(poison.Explain(), row.cure) {
+				t.Errorf("the advice is %+v", a)
 			}
 		})
+	}
+}
+
+func sideOf(t *testing.T, name string) Side {
+	t.Helper()
+	s := Side{Class: "a.JsonConverter"}
+	var err error
+	switch name {
+	case "Avro":
+		s.Class = "a.AvroConverter"
+		s.Converter, err = avro.New(map[string]string{"schema.registry.url": "http://127.0.0.1:1"}, false) // never asked
+	case "Long":
+		s.Class, s.Converter = "a.LongConverter", codec.LongConverter
+	case "Json":
+		s.Converter, err = json.New(map[string]string{"schemas.enable": "false"}, false)
+	default:
+		s.Converter, err = json.New(nil, false)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// TestRegistryOutage: the cause names the converter's registry first, and the cure its setting.
+func TestRegistryOutage(t *testing.T) {
+	for status, want := range map[int]struct {
+		cause advice.Cause
+		text  string
+		cure  string
+	}{
+		http.StatusUnauthorized: {advice.Authentication, "refuses the login", "value.converter.basic.auth.user.info"},
+		http.StatusForbidden:    {advice.Permission, "refuses the request", "Allow"},
+		http.StatusNotFound:     {advice.Unreachable, "is unavailable", "value.converter.schema.registry.url"},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
+		c, err := avro.New(map[string]string{"schema.registry.url": server.URL}, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Bind(t.Context())
+		_, _, err = c.ToConnect("t", []byte("\x00\x00\x00\x00\x07\x02"))
+		server.Close()
+		_, err = (&Errors{Counters: &Counters{}, TolerateAll: true}).Handle(t.Context(), Report{Stage: ValueConverter, Err: err}, nil)
+		if a := advice.Of(err); a.Cause != want.cause || !strings.Contains(a.Text(), want.cure) ||
+			!strings.HasPrefix(err.Error(), "the schema registry of value.converter "+want.text) {
+			t.Errorf("status %d: %v, %+v", status, err, a)
+		}
 	}
 }

@@ -411,9 +411,9 @@ func TestHandleTiming(t *testing.T) {
 		{name: "stopped", timeout: -time.Millisecond, maxDelay: time.Minute, stop: 4 * time.Second, fatal: "context canceled", stage: pipeline.ValueConverter, took: 4 * time.Second},
 		{name: "a report is no operation", stage: pipeline.TaskPut, fatal: pipeline.ToleranceExceeded + ": busy"},
 		{name: "a report, all", stage: pipeline.TaskPut, all: true},
-		{name: "an outage ends the task", err: away, stage: pipeline.ValueConverter, all: true, fatal: "VALUE_CONVERTER () needs something that does not answer or refuses everybody: away"},
+		{name: "an outage ends the task", err: away, stage: pipeline.ValueConverter, all: true, fatal: "the schema registry of value.converter is unavailable: away"},
 		{name: "an outage that goes on", err: away, timeout: 2 * time.Second, maxDelay: time.Minute, stage: pipeline.ValueConverter, all: true,
-			fatal: "VALUE_CONVERTER () needs something that does not answer or refuses everybody: away", took: 2 * time.Second, attempts: []time.Duration{300, 900, 2000}},
+			fatal: "the schema registry of value.converter is unavailable: away", took: 2 * time.Second, attempts: []time.Duration{300, 900, 2000}},
 		{name: "an outage that ends", err: away, timeout: 10 * time.Second, maxDelay: time.Minute, after: time.Second, ok: true, stage: pipeline.ValueConverter, took: 2100 * time.Millisecond},
 		{name: "stopped while a converter asks", err: fmt.Errorf("asking: %w", context.Canceled), stop: time.Nanosecond, stage: pipeline.ValueConverter, all: true, fatal: "context canceled"},
 	} {

@@ -52,6 +52,8 @@ type SampleStage struct {
 	Headers string `json:"headers,omitempty"`
 	Then    Then   `json:"then,omitempty"` // instead of the record, if it ended here
 	Error   string `json:"error,omitempty"`
+
+	encoded *encoded // nil: the previews are final
 }
 
 // The names of stages in a sample.
@@ -87,7 +89,7 @@ func (t *Tap) Begin(b *Batch, task int, sink bool) {
 	s := &Sample{ID: strconv.FormatUint(rand.Uint64(), 36), Task: task, At: time.Now().UTC(), tap: t, index: rand.IntN(len(b.Records))}
 	b.sample = s
 	r := reportOf(sink, "", b, s.index, "", nil)
-	s.Record = t.show(r.Where())
+	s.Record = t.printer().Cut(r.Where())
 	b.Show(ReadStage, sink)
 }
 
@@ -138,7 +140,7 @@ func (b *Batch) showFailure(i int, stage string, err, fatal error) {
 	if fatal != nil {
 		then = EndsTask
 	}
-	b.sample.Stages = append(b.sample.Stages, SampleStage{Stage: stage, Then: then, Error: b.sample.tap.show(err.Error())})
+	b.sample.Stages = append(b.sample.Stages, SampleStage{Stage: stage, Then: then, Error: b.sample.tap.ofError(err)})
 	b.EndSample()
 }
 

@@ -17,7 +17,7 @@ func TestTap(t *testing.T) {
 	fails := step(func(*data.Record) (bool, error) { return false, errors.New("no sesame") })
 	drops := step(func(*data.Record) (bool, error) { return false, nil })
 	nests := step(func(r *data.Record) (bool, error) {
-		r.Value = data.OfMap(data.NewStringMap("ada", data.OfInt64(1815)))
+		r.ValueSchema, r.Value = nil, data.OfMap(data.NewStringMap("ada", data.OfInt64(1815)))
 		return true, nil
 	})
 	jvm := &elsewhere{}
@@ -29,7 +29,7 @@ func TestTap(t *testing.T) {
 	}{
 		{"text", true, false, add("2"), `read "v1" transforms.a "v12" transforms.b "v12!"`},
 		{"form", false, false, add("2"), `read "x9" transforms.a "x99" transforms.b "x99!"`},
-		{"keys of a map", false, false, nests, `read "x9" transforms.a {"xxx": 9999} transforms.b "!"`},
+		{"field names", false, false, nests, `read "x9" transforms.a {"ada": 9999} transforms.b "!"`},
 		{"a secret", true, false, add("sesame"), `read "v1" transforms.a "v1${s}" transforms.b "v1${s}!"`},
 		{"filtered", true, false, drops, `read "v1" transforms.a filtered`},
 		{"skipped", true, true, fails, `read "v1" transforms.a skipped no ${s}`},

@@ -1,91 +1,76 @@
 package pipeline
 
 import (
-	"strconv"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/troupeio/troupe/codec/data"
-	"github.com/troupeio/troupe/internal/valuejson"
+	"github.com/troupeio/troupe/internal/errtext"
+	"github.com/troupeio/troupe/internal/preview"
 )
 
-const (
-	tapShows = 2000 // bytes of a key, a value or all headers
-	// tapReads is more, so that a secret that begins in what is shown is found whole.
-	tapReads = 16 << 10
-)
+// tapShows is how many bytes of a key, a value or all headers a sample shows.
+const tapShows = 2000
+
+func (t *Tap) printer() preview.Printer {
+	return preview.Printer{Text: t.Text, Hide: t.Hide, Limit: tapShows}
+}
 
 func (t *Tap) ofRaw(stage string, r *Raw) SampleStage {
-	text := func(b []byte) string {
-		if b == nil {
-			return "null"
-		}
-		return t.content(string(b[:min(len(b), tapReads)]))
+	p, key, value := t.printer(), preview.Take(r.Key), preview.Take(r.Value)
+	out := SampleStage{Stage: stage, Topic: p.Cut(r.Topic), Key: p.Excerpt(key), Value: p.Excerpt(value)}
+	if key.NeedsSchema() || value.NeedsSchema() {
+		out.encoded = &encoded{strings.Clone(r.Topic), key, value}
 	}
-	var headers []byte
-	for _, h := range r.Headers {
-		if len(headers) <= tapShows {
-			headers = append(appendName(headers, h.Key, len(headers)), text(h.Value)...)
-		}
-	}
-	return SampleStage{Stage: stage, Topic: t.show(r.Topic), Key: t.show(text(r.Key)), Value: t.show(text(r.Value)), Headers: t.show(string(headers))}
+	out.Headers = t.headers(len(r.Headers), func(i int) string {
+		return r.Headers[i].Key + ": " + p.Excerpt(preview.Take(r.Headers[i].Value))
+	})
+	return out
 }
 
 func (t *Tap) ofRecord(stage string, r *data.Record) SampleStage {
-	var headers []byte
-	for i := 0; i < r.Headers.Len() && len(headers) <= tapShows; i++ {
+	p := t.printer()
+	headers := t.headers(r.Headers.Len(), func(i int) string {
 		h := r.Headers.At(i)
-		headers = t.appendValue(appendName(headers, h.Key, i), h.Value)
-	}
-	return SampleStage{Stage: stage, Topic: t.show(r.Topic), Key: t.show(string(t.appendValue(nil, r.Key))), Value: t.show(string(t.appendValue(nil, r.Value))), Headers: t.show(string(headers))}
+		return h.Key + ": " + p.Value(h.Schema, h.Value)
+	})
+	return SampleStage{Stage: stage, Topic: p.Cut(r.Topic), Key: p.Value(r.KeySchema, r.Key),
+		Value: p.Value(r.ValueSchema, r.Value), Headers: headers}
 }
 
-// appendValue writes a value much as JSON does, and stops when enough is there to be shown. The
-// names of a struct's fields are never redacted; the keys of a map are, since they can be data.
-func (t *Tap) appendValue(b []byte, v data.Value) []byte {
-	w := valuejson.Writer{Preview: &valuejson.Preview{Limit: tapShows, Scalar: t.appendScalar}}
-	return w.Append(b, v, nil)
+// headers lists as many of n headers as a sample shows.
+func (t *Tap) headers(n int, text func(i int) string) string {
+	var b strings.Builder
+	for i := 0; i < n && b.Len() <= tapShows; i++ {
+		if i > 0 {
+			b.WriteString(", ")
+		}
+		b.WriteString(text(i))
+	}
+	return t.printer().Cut(b.String())
 }
 
-// appendScalar appends the redacted text of a value that contains no other values.
-func (t *Tap) appendScalar(b []byte, v data.Value) []byte {
-	switch v.Kind() {
-	case data.KindString, data.KindBytes:
-		text := v.Bytes()
-		return strconv.AppendQuote(b, t.content(string(text[:min(len(text), tapReads)])))
-	case data.KindDate:
-		return append(b, t.content(v.Time().Format(time.RFC3339Nano))...)
-	}
-	return append(b, t.content(v.String())...)
+func (t *Tap) ofError(err error) string {
+	p := t.printer()
+	return p.Cut(p.Message(errtext.Line("", err)))
 }
 
-// appendName begins member i of a list.
-func appendName(b []byte, name string, i int) []byte {
-	if i > 0 {
-		name = ", " + name
-	}
-	return append(b, name+": "...)
+// encoded is a record whose key or value can be read only with its schema.
+type encoded struct {
+	topic      string
+	key, value preview.Excerpt
 }
 
-// content returns what may be shown of a record's own text.
-func (t *Tap) content(text string) string {
-	if t.Text {
-		return t.hide(text)
+// Decoded returns a copy of a finished sample in which show has replaced the previews of keys and values that need
+// a schema. It runs on the caller's goroutine, so show may wait for a schema registry.
+func (s *Sample) Decoded(show func(p preview.Printer, e preview.Excerpt, topic string, isKey bool) string) *Sample {
+	out := *s
+	out.Stages = slices.Clone(s.Stages)
+	for i := range out.Stages {
+		if stage, e := &out.Stages[i], out.Stages[i].encoded; e != nil {
+			stage.Key = show(s.tap.printer(), e.key, e.topic, true)
+			stage.Value = show(s.tap.printer(), e.value, e.topic, false)
+		}
 	}
-	return form(text)
-}
-
-func (t *Tap) hide(text string) string {
-	if t.Hide == nil {
-		return text
-	}
-	return t.Hide(text)
-}
-
-// show returns a text without secrets, cut to what is shown.
-func (t *Tap) show(text string) string {
-	if text = t.hide(text); len(text) > tapShows {
-		return strings.ToValidUTF8(text[:tapShows], "") + "…"
-	}
-	return text
+	return &out
 }

@@ -160,7 +160,8 @@ func (e errantReporter) Report(ctx context.Context, rec *data.Record, cause erro
 	if err != nil {
 		return connectors.Errorf("reporting record %s-%d@%d: %w", rec.OriginalTopic, rec.OriginalPartition, rec.OriginalOffset, err)
 	}
-	_, fatal := parts.Errors.Handle(ctx, pipeline.Report{Stage: pipeline.TaskPut, Class: parts.TaskClass, Raw: raw, Err: cause, Trail: trail}, nil)
+	_, fatal := parts.Errors.Handle(ctx, pipeline.Report{Stage: pipeline.TaskPut, Class: parts.TaskClass, Raw: raw,
+		Converted: rec, Err: cause, Trail: trail}, nil)
 	e.r.errant.mu.Lock()
 	if e.r.errant.fatal == nil {
 		e.r.errant.fatal = fatal

@@ -53,7 +53,7 @@ func (r *putLoop) divide(d *division, b *pipeline.Batch, n int, err error) error
 	i := slices.Index(b.States, pipeline.Live)
 	raw := b.Raw[i]
 	if _, fatal := parts.Errors.Handle(r.run.Context(), pipeline.Report{Stage: pipeline.TaskPut, Class: parts.TaskClass,
-		Raw: &raw, Err: err, Trail: b.Trail}, nil); fatal != nil {
+		Raw: &raw, Converted: &b.Records[i], Err: err, Trail: b.Trail}, nil); fatal != nil {
 		return fatal
 	}
 	b.Drop(i, pipeline.Skipped)

@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/actors/pipeline"
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/preview"
 )
 
 // History holds the recent failures of a task, the time of its next restart and its present waits. It outlives the
@@ -56,7 +57,7 @@ type Failure struct {
 	Stage  pipeline.Stage
 	Class  string // of the plugin
 	Record string // its origin
-	Sample string // the form of its value: each letter is an x, each digit a 9
+	Sample string // the masked preview of its value
 }
 
 // RestartsTask is the consequence of a failure after which the task is restarted.
@@ -78,6 +79,7 @@ func (h *History) RecordFailed(r *pipeline.Report, then pipeline.Then) {
 func ofRecord(r *pipeline.Report, then pipeline.Then) Failure {
 	f := ofError(r.Err, then)
 	f.Stage, f.Class, f.Record, f.Sample = r.Stage, r.Class, r.Where(), r.Sample()
+	f.Text, f.Advice = r.Cause(), r.Advice()
 	return f
 }
 
@@ -135,8 +137,13 @@ func (h *History) add(f Failure) {
 // scheduled.
 func (h *History) Last() ([]Failure, time.Time) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
-	out := slices.Clone(h.last)
+	out, next := slices.Clone(h.last), h.next
+	h.mu.Unlock()
 	slices.Reverse(out)
-	return out, h.next
+	for i, f := range out {
+		if f.Stage != "" { // masked here and not for each skipped record
+			out[i].Text = preview.Printer{}.Message(f.Text)
+		}
+	}
+	return out, next
 }

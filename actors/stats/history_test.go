@@ -22,7 +22,7 @@ func TestHistory(t *testing.T) {
 	if len(last) != 2 || last[0].Setting != "tasks.max" || last[0].Then != RestartsTask || !at.Equal(next) {
 		t.Fatalf("%+v, again at %s", last, at)
 	}
-	if f := last[1]; f.Count != 2 || f.Record != "record t-0@7" || f.Text != "no JSON" || f.Sample != `{"xx": 99, "xxxx": "xxx"}` {
+	if f := last[1]; f.Count != 2 || f.Record != "record t-0@7" || f.Text != "no JSON" || f.Sample != `{"id": 99, "name": "xxx"}` {
 		t.Errorf("of the record: %+v", f)
 	}
 	h.RunStarted()

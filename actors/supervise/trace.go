@@ -1,24 +1,38 @@
 package supervise
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/actors/pipeline"
-	"github.com/troupeio/troupe/codec"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/errtext"
 )
 
 // Trace returns the trace of a failure for a status. The first line has the cause, because many tools show only that
-// line. The second is plain, a sentence of advice. The chain of exceptions follows in Java's format, and then the
-// stack of a panic or of a Java plugin's exception.
-func Trace(err error, plain string) string {
-	var poison *pipeline.PoisonError
-	if errors.As(err, &poison) {
-		plain = poison.Explain()
+// line. The second is the error's own advice, or else fallback. The chain of exceptions follows in Java's format, and
+// then the stack of a panic or of a Java plugin's exception.
+func Trace(err error, fallback string) string { return trace(err, cmp.Or(cures(err), fallback)) }
+
+// RestartTrace is [Trace] for a failure after which the supervisor restarts. Its second line begins with the delay.
+func RestartTrace(err error, v Verdict) string {
+	return trace(err, strings.TrimSpace(fmt.Sprintf("Restarting in %s (a %s failure). %s",
+		errtext.Duration(v.Delay), v.Class, advice.Of(err).Text())))
+}
+
+func cures(err error) string {
+	if poison, ok := errors.AsType[*pipeline.PoisonError](err); ok {
+		return poison.Explain()
 	}
+	return advice.Of(err).Text()
+}
+
+func trace(err error, plain string) string {
 	if plain != "" {
 		plain += "\n"
 	}
@@ -33,7 +47,7 @@ func Trace(err error, plain string) string {
 func StackTrace(err error) string {
 	var b strings.Builder
 	for e := err; e != nil; e = errors.Unwrap(e) {
-		own := ownMessage(e)
+		own := errtext.Own(e)
 		if own == "" && errors.Unwrap(e) != nil {
 			continue // a wrapper that only names a class or nothing
 		}
@@ -74,7 +88,7 @@ const recorded = "Couldn't find or create file "
 // headline is the class and the text of a failure's cause, in one line.
 func headline(err error) string {
 	e := told(err)
-	switch own := ownMessage(e); {
+	switch own := errtext.Own(e); {
 	case own == "" || slices.Contains(formulas, own):
 		return strings.TrimSuffix(connectors.JavaClass(err)+": "+err.Error(), ": ")
 	case strings.HasPrefix(own, recorded):
@@ -87,7 +101,7 @@ func headline(err error) string {
 // itself where none does.
 func told(err error) error {
 	for e := err; e != nil; e = errors.Unwrap(e) {
-		if own := ownMessage(e); own != "" && !slices.Contains(formulas, own) {
+		if own := errtext.Own(e); own != "" && !slices.Contains(formulas, own) {
 			return e
 		}
 	}
@@ -100,48 +114,18 @@ func CauseClass(err error) string { return connectors.JavaClass(told(err)) }
 // Cause returns the reason for a failure in one line: the messages of the chain, without those that only state that
 // something failed.
 func Cause(err error) string {
-	text := ""
-	var poison *pipeline.PoisonError
-	if errors.As(err, &poison) && poison.Mismatch != nil {
-		text = poison.Mismatch.Text
+	lead := ""
+	if poison, ok := errors.AsType[*pipeline.PoisonError](err); ok && poison.Mismatch != nil {
+		lead = poison.Mismatch.Text
 	}
-	for e := err; e != nil; e = errors.Unwrap(e) {
-		own := strings.TrimSpace(ownMessage(e))
-		switch {
-		case own == "", slices.Contains(formulas, own), strings.Contains(text, own):
-		case text == "":
-			text = own
-		default:
-			text = strings.TrimSuffix(strings.TrimSuffix(text, "."), ":") + ": " + own
-		}
-	}
-	if text == "" {
-		text = err.Error()
-	}
-	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' }), "; ")
-}
-
-// ownMessage is an error's text without its cause's, where they are glued by ": ".
-func ownMessage(err error) string {
-	switch e := err.(type) { //nolint:errorlint // this error's own text is wanted, not that of one behind it
-	case *connectors.Error:
-		return e.Msg
-	case *codec.Error:
-		return e.Msg // it may end in its cause's: Java's exception has it twice, too
-	}
-	msg := err.Error()
-	if cause := errors.Unwrap(err); cause != nil {
-		if rest, ok := strings.CutSuffix(msg, cause.Error()); ok {
-			return strings.TrimSuffix(rest, ": ")
-		}
-	}
-	return msg
+	return errtext.Line(lead, err, formulas...)
 }
 
 // Message returns what Java's getMessage would: the error's own text, the text of its cause if it has no own, or
 // nil.
 func Message(err error) []byte {
-	if own := ownMessage(err); own != "" {
+	err = advice.Without(err)
+	if own := errtext.Own(err); own != "" {
 		return []byte(own)
 	}
 	if cause := errors.Unwrap(err); cause != nil {

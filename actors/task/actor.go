@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/actors/stats"
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/errtext"
 )
 
 // Messages that a task's actor accepts, in addition to [Interlude].
@@ -206,18 +207,18 @@ func (a *taskActor) reportFailure(failure error, v supervise.Verdict) {
 	after := v.Delay.Round(time.Millisecond)
 	c.Log.Warn(fmt.Sprintf("Task %s failed; it is restarted from the stored offsets: %s", c.ID, cause),
 		append(traceOf(failure), "after", after, "class", v.Class.String())...)
-	advice := fmt.Sprintf("Restarting in %s (a %s failure); POST .../restart does it at once.", after, v.Class)
-	c.Listener.TaskRestarting(c.ID, supervise.Trace(failure, advice))
+	c.Listener.TaskRestarting(c.ID, supervise.RestartTrace(failure, v))
 }
 
 func plainWords(class connectors.Class, p supervise.Policy) string {
 	switch {
 	case p.Never:
-		return "Not restarted, because task.restart.policy=never; POST .../restart starts it again."
+		return "Not restarted, because task.restart.policy=never. Fix the cause and restart the task."
 	case class == connectors.Configuration:
-		return "The task could not start with this configuration; correct it, or fix the cause in the error, and restart the task."
+		return "Correct the configuration, or fix the cause and restart the task."
 	case class == connectors.Crash:
-		return fmt.Sprintf("The task crashed more than %d times within %s; fix the cause and restart it.", p.MaxCrashes, p.Window)
+		return fmt.Sprintf("The task crashed more than %s within %s; fix the cause and restart it.",
+			errtext.Count(p.MaxCrashes, "time"), errtext.Duration(p.Window))
 	}
 	return "Fix the cause and restart the task."
 }

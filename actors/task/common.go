@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/actors/stats"
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // Listener is notified of a task's states. The task's actor calls it, so it must not block.
@@ -55,6 +56,8 @@ type Common struct {
 	Throttle *flow.Throttle
 	// Explain, if not nil, adds details about the configuration to an error.
 	Explain func(error) error
+	// Suspect, if not nil, returns a fault of the configuration that is named before the reason for a wait, or "".
+	Suspect func() (string, advice.Advice)
 	// Spans creates the traces of batches; nil: tracing is off.
 	Spans Spans
 

@@ -51,7 +51,7 @@ func NewRun(c Common, report func(event any)) *Run {
 	r.ctx, r.cancel = context.WithCancel(pprof.WithLabels(context.Background(), labels))
 	r.readCtx, r.stopReading = context.WithCancel(r.ctx)
 	r.waits = newWaits(c.Log, c.ID.Connector, func(trace string) { report(runWaiting{trace}) })
-	r.waits.history = c.History
+	r.waits.history, r.waits.suspect = c.History, c.Suspect
 	r.plugin = Plugin{run: r, context: newPluginContext(r.readCtx, &r.common, r.waits, r.Fail)}
 	r.credit = Credit{run: r, bytes: flow.NewCredit(c.Budget, c.NodeBuffer), growthKnown: make(chan struct{})}
 	r.lease.run, r.stages.run, r.progress.run = r, r, r

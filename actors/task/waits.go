@@ -28,6 +28,8 @@ type Waits struct {
 	look func() (idle bool) // finds out what nobody says by itself
 	// history, if not nil, receives the reasons at every tick. Unlike the status, it costs no write to Kafka.
 	history *stats.History
+	// suspect, if not nil, returns a fault of the configuration that probably causes failures; "" if there is none.
+	suspect func() (string, advice.Advice)
 
 	mu      sync.Mutex
 	now     [WaitKinds]reason
@@ -97,6 +99,11 @@ func (w *Waits) SetRetry(kind WaitKind, what, how string, err error) {
 
 // SetWithAdvice is [Waits.SetSince] for a wait whose cause and cures are known. A zero time means now.
 func (w *Waits) SetWithAdvice(kind WaitKind, text string, begun time.Time, a advice.Advice) {
+	if w.suspect != nil && text != "" && (kind == waitPlugin || kind == WaitRetry || kind == waitRecord) {
+		if cause, cures := w.suspect(); cause != "" {
+			text, a = cause+": "+text, cures
+		}
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	at := &w.now[kind]
@@ -246,7 +253,8 @@ func (w *Waits) key(text string) string {
 
 // RetryReason returns the wait reason for an operation that failed with err and is retried. how may be empty.
 func RetryReason(what, how string, err error) string {
-	return strings.TrimSuffix(what+" failed and is tried again "+how, " ") + ": " + seldom.Reason(supervise.Cause(err))
+	return strings.TrimSuffix(seldom.Reason(supervise.Cause(err)), ".") + "; " +
+		strings.TrimSuffix(what+" is retried "+how, " ")
 }
 
 // SetRecordRetry sets the reason for which a transform or converter is retried on a record; "" clears it.

@@ -217,6 +217,13 @@ func (s *States) ConnectorRunning(name string) {
 	s.next.ConnectorRunning(name)
 }
 
+// ConnectorWaiting implements [worker.WaitListener].
+func (s *States) ConnectorWaiting(name, trace string) {
+	if next, ok := s.next.(worker.WaitListener); ok {
+		next.ConnectorWaiting(name, trace)
+	}
+}
+
 // ConnectorPaused implements [worker.Listener].
 func (s *States) ConnectorPaused(name string) {
 	s.setConnector(name, paused)

@@ -9,6 +9,7 @@ import (
 	"runtime/pprof"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -43,6 +44,8 @@ type (
 		configs []map[string]string
 	}
 	connReconfigure struct{} // the plugin asks for new task configurations
+	// connWaiting is why the plugin has nothing to give to a task; the zero value ends the wait.
+	connWaiting struct{ reason, cure string }
 )
 
 // slowStart is after how long a start is said to wait.
@@ -62,6 +65,7 @@ type connector struct {
 	failed     bool         // FAILED: only a restart or STOPPED changes that
 	waiters    []chan error // of restarts
 	refusal    string       // why the running instance's task configurations are not stored; "": they are
+	wait       connWaiting  // of the running instance
 }
 
 func (w *Worker) connectorProps(name string, want WantedConnector, info *ConnectorInfo, waiters []chan error) *actor.Props {
@@ -119,7 +123,26 @@ func (k *connector) showRefusal(err error) {
 	if k.refusal = refusal; err != nil {
 		k.w.Listener.ConnectorRestarting(k.name, refusal)
 	} else {
-		k.w.Listener.ConnectorRunning(k.name)
+		k.showRunning()
+	}
+}
+
+// showRunning reports RUNNING, and the wait if there is one.
+func (k *connector) showRunning() {
+	if k.w.Listener.ConnectorRunning(k.name); k.wait.reason != "" {
+		k.showWait()
+	}
+}
+
+// showWait puts the wait into the status of the running instance, or removes it.
+func (k *connector) showWait() {
+	trace := ""
+	if k.wait.reason != "" {
+		k.log.Warn("the connector waits: " + k.wait.reason)
+		trace = strings.TrimSpace("Waiting: " + k.wait.reason + "\n" + k.wait.cure)
+	}
+	if l, ok := k.w.Listener.(WaitListener); ok {
+		l.ConnectorWaiting(k.name, trace)
 	}
 }
 
@@ -148,7 +171,7 @@ func (k *connector) Proceed(c actor.Context) {
 		if k.failed || s.Current() != nil {
 			return
 		}
-		k.refusal = ""
+		k.refusal, k.wait = "", connWaiting{}
 		k.w.Totals.ConnectorStarts.Add(1)
 		s.Start(c, func(report func(any)) supervise.Run { return newConnRun(k, s.Runs() == 1, report) })
 	default:
@@ -184,8 +207,13 @@ func (k *connector) Reported(c actor.Context, event any) {
 			return
 		}
 		s.MarkUp()
-		k.w.Listener.ConnectorRunning(k.name)
+		k.showRunning()
 		k.answer(nil)
+	case connWaiting:
+		changed := e != k.wait
+		if k.wait = e; changed && s.Up() && !s.Ending() && k.refusal == "" {
+			k.showWait()
+		}
 	case connConfigs:
 		if !s.Ending() && k.target == connectors.Started {
 			k.w.Listener.TaskConfigs(k.name, e.applied, e.configs)
@@ -204,7 +232,7 @@ func (k *connector) Reported(c actor.Context, event any) {
 		}
 	case connSlow:
 		if !s.Up() && !s.Ending() {
-			const why = "the start of the connector has not returned for 10 seconds: what it connects to is slow or does not answer"
+			const why = "the start of the connector has not returned for 10 seconds: what it connects to is slow or unreachable"
 			k.log.Warn("the connector waits: " + why)
 			k.w.Listener.ConnectorRestarting(k.name, "Waiting: "+why)
 		}
@@ -226,16 +254,15 @@ func (k *connector) Ended(c actor.Context, failure error) {
 		k.failed = true
 		k.log.Error(fmt.Sprintf("Connector %s failed and is not restarted by itself: %s", k.name, cause),
 			"class", v.Class.String())
-		const advice = "Fix the cause and restart the connector; its running tasks are left alone."
-		k.w.Listener.ConnectorFailed(k.name, supervise.Trace(failure, advice))
+		const fallback = "Fix the cause and restart the connector; its running tasks are left alone."
+		k.w.Listener.ConnectorFailed(k.name, supervise.Trace(failure, fallback))
 		return
 	}
 	k.info.Restarts.Add(1)
 	after := v.Delay.Round(time.Millisecond)
 	k.log.Warn(fmt.Sprintf("Connector %s failed; it is restarted: %s", k.name, cause),
 		"after", after, "class", v.Class.String())
-	advice := fmt.Sprintf("Restarting in %s (a %s failure).", after, v.Class)
-	k.w.Listener.ConnectorRestarting(k.name, supervise.Trace(failure, advice))
+	k.w.Listener.ConnectorRestarting(k.name, supervise.RestartTrace(failure, v))
 }
 
 // connRun is one incarnation of a connector.
@@ -417,46 +444,3 @@ func (r *connRun) End(bool) {
 		r.k.log.Warn("the connector ignores its stop signal and is left behind", "waited", grace)
 	}
 }
-
-// connectorContext is what the plugin is given.
-type connectorContext struct{ r *connRun }
-
-// Log implements [connectors.Context].
-func (c connectorContext) Log() *slog.Logger { return c.r.k.log }
-
-// Go implements [connectors.Context].
-func (c connectorContext) Go(f func(context.Context) error) { c.r.goroutines.Go(f) }
-
-// awaitBegin lets Start return first, which may have started what has failed: after it the
-// connector has run, and is started again. One that waits for what has failed gets a moment.
-func (r *connRun) awaitBegin() {
-	t := time.NewTimer(time.Second)
-	defer t.Stop()
-	select {
-	case <-r.begun:
-	case <-r.ctx.Done():
-	case <-t.C:
-	}
-}
-
-// RequestTaskReconfiguration implements [connectors.ConnectorContext].
-func (c connectorContext) RequestTaskReconfiguration() {
-	c.r.report(connReconfigure{})
-}
-
-// CanShareDirectories reports [Config.CanShareDirectories] to the file sources.
-func (c connectorContext) CanShareDirectories() bool {
-	can := c.r.k.w.CanShareDirectories
-	return can == nil || can()
-}
-
-// RaiseError implements [connectors.ConnectorContext].
-func (c connectorContext) RaiseError(err error) {
-	if err == nil {
-		err = connectors.Errorf("the connector's plugin raised an error without saying which")
-	}
-	c.r.report(connFailed{err: err})
-}
-
-// Offsets implements [connectors.ConnectorContext].
-func (c connectorContext) Offsets() connectors.OffsetReader { return c.r.offset }

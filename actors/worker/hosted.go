@@ -105,7 +105,7 @@ func stepStages(config map[string]string, steps []pipeline.Step, names *PartName
 // headers as bytes, the key's first. Native ones don't, so they go to the far end and split no run of hosted stages.
 func (b *builder) converterStages(config map[string]string, c *pipeline.Converters, sink bool) []hosted.Stage {
 	stage := func(kind hosted.Kind, class string, part any) hosted.Stage {
-		_, settings := b.converterSettings(config, converterKeys[kind])
+		_, settings := b.w.converterSettings(config, converterKeys[kind])
 		return hosted.Stage{Kind: kind, Class: class, Part: part, Settings: settings}
 	}
 	key, value := stage(hosted.Key, c.Key.Class, c.Key.Converter), stage(hosted.Value, c.Value.Class, c.Value.Converter)

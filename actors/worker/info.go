@@ -32,6 +32,8 @@ type TaskInfo struct {
 	// Classes of converters, transforms and predicates with their versions, filled
 	// when the task is built.
 	Parts atomic.Pointer[PartNames]
+
+	previews atomic.Pointer[Previews] // set when the task is built
 }
 
 // TapPreviewSetting is a connector's setting that says how its tap shows records: by their form,

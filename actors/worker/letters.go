@@ -14,6 +14,9 @@ import (
 // DeadLetterTopic is the setting that names a connector's dead letter queue.
 const DeadLetterTopic = "errors.deadletterqueue.topic.name"
 
+// DeadLetterTimestamp is the setting that selects the timestamps of a connector's dead-letter records.
+const DeadLetterTimestamp = "errors.deadletterqueue.timestamp"
+
 // Letters reads a page of a connector's dead letters; see [deadletter.Queue.Page]. config is the connector's,
 // resolved. It is safe to call from any goroutine.
 func (w *Worker) Letters(

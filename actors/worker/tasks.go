@@ -54,7 +54,7 @@ func (w *Worker) taskProps(id connectors.TaskID, want WantedTask, throttle *flow
 	w.Totals.TaskStarts.Add(1)
 	b := &builder{w: w, id: id, want: want, info: info, plugin: p}
 	common.LeaseCause, common.CarriedRestarts = w.LeaseCause, w.placesOf(id.Connector, want.Connector).restartsOf(id.Task)
-	common.Explain = b.unresolved.explain
+	common.Explain, common.Suspect = b.unresolved.explain, b.unresolved.cause
 	b.common = common
 	if ok && p.Kind == connectors.SinkKind {
 		return sink.Props(sink.Spec{Common: common, Build: b.sink, Positions: w.placesOf(id.Connector, want.Connector).sink},
@@ -138,6 +138,7 @@ func (b *builder) shared(ctx context.Context) (_ *parts, err error) {
 		return nil, err
 	}
 	b.info.Parts.Store(names)
+	b.info.previews.Store(b.w.Previews(config))
 	p.reload = b.w.reloadAfter(config, b.common.Log, func() any { return RestartTask{ID: b.id} }, ttls, ownTTLs)
 	return p, nil
 }
@@ -272,7 +273,7 @@ func (b *builder) converters(ctx context.Context, of *parts, names *PartNames) (
 		return connectors.Choice{Name: class, Kinds: []connectors.Kind{kind}, Version: config[key+".plugin.version"], Config: opts}
 	}
 	side := func(key string, isKey bool, s *pipeline.Side, name *PluginName) error {
-		class, opts := b.converterSettings(config, key)
+		class, opts := b.w.converterSettings(config, key)
 		p, ok := b.w.Registry.Choose(choiceOf(key, connectors.ConverterKind, class, opts))
 		if !ok {
 			return connectors.ConfigError("Invalid value %s for configuration %s: Class %s could not be found.", class, key, class)
@@ -299,7 +300,7 @@ func (b *builder) converters(ctx context.Context, of *parts, names *PartNames) (
 	if err := side("value.converter", false, &out.Value, &names.Value); err != nil {
 		return nil, err
 	}
-	class, opts := b.converterSettings(config, "header.converter")
+	class, opts := b.w.converterSettings(config, "header.converter")
 	if class == "" {
 		class = "org.apache.kafka.connect.storage.SimpleHeaderConverter"
 	}
@@ -319,9 +320,9 @@ func (b *builder) converters(ctx context.Context, of *parts, names *PartNames) (
 }
 
 // converterSettings returns the class and the settings of a converter: the connector's, or else the worker's.
-func (b *builder) converterSettings(config map[string]string, key string) (string, map[string]string) {
+func (w *Worker) converterSettings(config map[string]string, key string) (string, map[string]string) {
 	if config[key] == "" {
-		config = b.w.Props
+		config = w.Props
 	}
 	opts := withPrefix(config, key+".")
 	opts["converter.type"] = strings.TrimSuffix(key, ".converter")
@@ -533,7 +534,7 @@ func (b *builder) deadLetters(ctx context.Context, p *parts, topic string) (*dea
 		return nil, err
 	}
 	if err := b.w.createTopic(ctx, p.config, "connector-dlq-adminclient-", topic, 1, rf, nil); err != nil {
-		return nil, connectors.Errorf("Could not initialize dead letter queue with topic=%s: %w", topic, err)
+		return nil, deadLetterTopicError(err, topic, rf)
 	}
 	id := "connector-dlq-producer-" + b.id.String()
 	props := kafkaclient.ProducerProps(b.w.Props, p.config, id)
@@ -554,7 +555,7 @@ func (b *builder) deadLetters(ctx context.Context, p *parts, topic string) (*dea
 
 // keepsTimestamps reports whether a connector's dead letters keep the timestamps of old records.
 func keepsTimestamps(config map[string]string) (bool, error) {
-	const key = "errors.deadletterqueue.timestamp"
+	const key = DeadLetterTimestamp
 	switch strings.ToLower(strings.TrimSpace(config[key])) {
 	case "", "auto":
 		return false, nil

@@ -18,6 +18,7 @@ import (
 	"github.com/troupeio/troupe/actors/source"
 	"github.com/troupeio/troupe/codec/javaregex"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // topicGroup is one group of topic.creation rules (KIP-158).
@@ -25,6 +26,7 @@ type topicGroup struct {
 	include, exclude *javaregex.Pattern // nil: everything; nothing
 	replicas         int16
 	partitions       int32
+	replicasSetting  string // from which replicas comes
 	configs          map[string]*string
 }
 
@@ -70,7 +72,7 @@ func parseTopicGroup(config map[string]string, name string, def *topicGroup) (*t
 	prefix := "topic.creation." + name + "."
 	g := &topicGroup{configs: make(map[string]*string)}
 	if def != nil {
-		g.replicas, g.partitions = def.replicas, def.partitions
+		g.replicas, g.replicasSetting, g.partitions = def.replicas, def.replicasSetting, def.partitions
 	}
 	number := func(key, what string, bits int) (int64, bool, error) {
 		v, ok := config[prefix+key]
@@ -94,7 +96,7 @@ func parseTopicGroup(config map[string]string, name string, def *topicGroup) (*t
 		return nil, err
 	}
 	if ok {
-		g.replicas = int16(n)
+		g.replicas, g.replicasSetting = int16(n), prefix+"replication.factor"
 	}
 	if n, ok, err = number("partitions", "Number of partitions must be positive, or -1 to use the broker's default", 32); err != nil {
 		return nil, err
@@ -156,10 +158,13 @@ func (t *topicCreator) Ensure(ctx context.Context, topic string) error {
 		if class == connectors.Crash {
 			class = connectors.Configuration // as Kafka Connect does
 		}
-		return &connectors.Error{JavaClass: connectors.ConnectException, Class: class, Cause: err,
+		err = &connectors.Error{JavaClass: connectors.ConnectException, Class: class, Cause: err,
 			Msg: fmt.Sprintf("Task failed to create new topic (name=%s, numPartitions=%d, replicationFactor=%d, replicasAssignments=null, configs={}). Ensure that the task is authorized to create topics or that the topic exists and restart the task", topic, g.partitions, g.replicas)}
 	}
-	return nil
+	if errors.Is(err, kerr.InvalidReplicationFactor) {
+		return replicationError(err, advice.Configuration, g.replicasSetting, g.replicas)
+	}
+	return err
 }
 
 // createTimeout bounds the making of one topic.

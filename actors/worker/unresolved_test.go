@@ -5,11 +5,15 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/converters"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // TestConverterErrorsNameTheSetting makes converters that lack something or don't exist.
@@ -49,15 +53,27 @@ func TestUnresolvedExplains(t *testing.T) {
 	if err := u.explain(fs.ErrNotExist); err != fs.ErrNotExist { //nolint:errorlint // nothing is wrapped around it
 		t.Errorf("before anything is known: %v", err)
 	}
-	w := &Worker{Config: Config{Unresolved: func(map[string]string, map[string]string) []string { return []string{"a holds b", "c holds d"} }}}
-	u.find(w, nil, nil)
-	err := u.explain(connectors.Retriable(context.DeadlineExceeded))
-	if err.Error() != "context deadline exceeded; a holds b; c holds d" || !errors.Is(err, context.DeadlineExceeded) ||
-		connectors.ClassOf(err) != connectors.Transient || connectors.JavaClass(err) != connectors.RetriableException {
-		t.Errorf("%v, %v, %s", err, connectors.ClassOf(err), connectors.JavaClass(err))
+	w := &Worker{Config: Config{Unresolved: func(config, _ map[string]string) []string {
+		return slices.Collect(maps.Keys(config))
+	}}}
+	for _, row := range []struct {
+		config map[string]string
+		want   string
+		cause  advice.Cause
+	}{
+		{map[string]string{"template": "id ${header:id}"}, "context deadline exceeded; template", ""},
+		{map[string]string{"user": "${env:A}", "a.url": "http://${env:B}/", "c": "d"},
+			"a.url; user: context deadline exceeded", advice.UnresolvedReference},
+	} {
+		u.find(w, row.config, nil)
+		err := u.explain(connectors.Retriable(context.DeadlineExceeded))
+		if supervise.Cause(err) != row.want || advice.Of(err).Cause != row.cause || !errors.Is(err, context.DeadlineExceeded) ||
+			connectors.ClassOf(err) != connectors.Transient || connectors.JavaClass(err) != connectors.RetriableException {
+			t.Errorf("%v, %v, %s", err, connectors.ClassOf(err), connectors.JavaClass(err))
+		}
 	}
 	u.warn(logger, "rows")
-	if want := "A reference in the configuration of connector rows is not resolved: a holds b; c holds d"; !strings.Contains(log.String(), want) {
+	if want := "connector rows is not resolved: a.url; user"; !strings.Contains(log.String(), want) {
 		t.Errorf("the log is %s", log.String())
 	}
 }

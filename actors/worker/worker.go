@@ -20,6 +20,7 @@ import (
 	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/clientplugin"
+	"github.com/troupeio/troupe/internal/preview"
 )
 
 // Listener hears what becomes of connectors and tasks. Its methods are called by
@@ -35,6 +36,12 @@ type Listener interface {
 	// TaskConfigs hands over the task configurations that a running connector has
 	// made from its configuration applied. It may be called again with the same.
 	TaskConfigs(name string, applied map[string]string, configs []map[string]string)
+}
+
+// WaitListener is a [Listener] that is also notified of the reason for which a running connector waits.
+type WaitListener interface {
+	// ConnectorWaiting sets the trace in the running connector's status; "" clears it.
+	ConnectorWaiting(name, trace string)
 }
 
 // Resolver replaces references to config providers; ttl tells by path how long the
@@ -172,6 +179,7 @@ var ErrNotHere = errors.New("it does not run on this node")
 // Worker runs connectors and tasks. Send its PID the messages above.
 type Worker struct {
 	Config
+	schemas preview.Schemas
 	metrics sync.Map // connectors.TaskID -> *TaskInfo
 	conns   sync.Map // name -> *ConnectorInfo
 	skipped sync.Map // interceptor classes that the log has reported as skipped

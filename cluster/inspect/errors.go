@@ -7,6 +7,7 @@ import (
 	"github.com/troupeio/troupe/actors/pipeline"
 	"github.com/troupeio/troupe/actors/stats"
 	"github.com/troupeio/troupe/cluster"
+	"github.com/troupeio/troupe/internal/preview"
 )
 
 // Errors implements [cluster.Watcher]. Failures of connectors and tasks are among the events; what
@@ -44,7 +45,8 @@ func (in *Inspector) Errors(ctx context.Context) ([]*cluster.RecentError, error)
 			} else if e.What != "FAILED" {
 				continue
 			}
-			add(&cluster.RecentError{Connector: name, Cause: cluster.CauseIn(e.Text), Then: string(then), Count: 1,
+			cause := preview.Printer{}.Message(cluster.CauseIn(e.Text))
+			add(&cluster.RecentError{Connector: name, Cause: cause, Then: string(then), Count: 1,
 				First: e.At.UTC(), Last: e.At.UTC()})
 		}
 	}

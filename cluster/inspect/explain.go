@@ -32,6 +32,7 @@ func (in *Inspector) Explain(ctx context.Context, name string) (cluster.Explanat
 	if err != nil {
 		return cluster.Explanation{}, err
 	}
+	all[name].Warnings = append(all[name].Warnings, in.o.Plugins.Warnings(ctx, s.Config(name))...)
 	return *all[name], nil
 }
 

@@ -56,7 +56,9 @@ type Local interface {
 	// Reports returns the reports of a connector's tasks on this node, or of all tasks if connector is "".
 	Reports(connector string) []cluster.TaskReport
 	// Tap returns the latest samples of a connector's tasks on this node.
-	Tap(connector string) []*pipeline.Sample
+	Tap(ctx context.Context, connector string) []*pipeline.Sample
+	// Previews returns the previews of the connector with this resolved configuration.
+	Previews(config map[string]string) *worker.Previews
 	// Behind asks Kafka how far a sink connector is behind what is committed.
 	Behind(ctx context.Context, name string, config map[string]string,
 		committed map[connectors.TopicPartition]int64) ([]cluster.PartitionLag, error)

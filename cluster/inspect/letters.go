@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/actors/deadletter"
-	"github.com/troupeio/troupe/actors/pipeline"
 	"github.com/troupeio/troupe/actors/worker"
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/preview"
 )
 
 // Letters implements [cluster.Watcher].
@@ -43,13 +43,21 @@ func (in *Inspector) Letters(ctx context.Context, name string, q cluster.LetterQ
 	}
 	out := cluster.Letters{Name: name, Topic: strings.TrimSpace(config[worker.DeadLetterTopic]),
 		Letters: []cluster.Letter{}}
-	show := pipeline.Redact
-	if strings.EqualFold(strings.TrimSpace(config[cluster.LetterPreviewSetting]), "text") {
-		show = pipeline.Shorten
-	}
+	printer := preview.Printer{Hide: in.o.Plugins.Resolver.Hide,
+		Text: strings.EqualFold(strings.TrimSpace(config[cluster.LetterPreviewSetting]), "text")}
+	previews := in.o.Local.Previews(config)
+	ctx, cancel := context.WithTimeout(ctx, preview.RegistryTimeout)
+	defer cancel()
 	for _, l := range list {
-		shown := letterOf(l, show)
-		shown.Replayed, shown.Message = replayed.has(l), in.o.Plugins.Resolver.Hide(shown.Message)
+		show := func(e preview.Excerpt, isKey bool) *string {
+			if e.Null() {
+				return nil
+			}
+			return new(previews.Show(ctx, printer, e, l.Note.Topic, isKey))
+		}
+		shown := letterOf(l)
+		shown.Key, shown.Value = show(l.Key, true), show(l.Value, false)
+		shown.Replayed, shown.Message = replayed.has(l), printer.Message(shown.Message)
 		out.Letters = append(out.Letters, shown)
 	}
 	if next != nil {
@@ -77,7 +85,7 @@ func ownLetter(l *deadletter.Letter, name string) bool {
 	return l.Note.Connector == "" || l.Note.Connector == name
 }
 
-func letterOf(l *deadletter.Letter, show func(string) string) cluster.Letter {
+func letterOf(l *deadletter.Letter) cluster.Letter {
 	out := cluster.Letter{ID: l.Note.ID, Tries: l.Note.Tries, Partition: l.Partition, Offset: l.Offset,
 		Stage: l.Note.Stage, Class: l.Note.Class, Exception: l.Note.Exception, Message: l.Note.Message, Bytes: l.Size}
 	if l.Note.At > 0 {
@@ -103,14 +111,6 @@ func letterOf(l *deadletter.Letter, show func(string) string) cluster.Letter {
 		}
 		out.Record = r
 	}
-	preview := func(b []byte) *string {
-		if b == nil {
-			return nil
-		}
-		text := show(string(b))
-		return &text
-	}
-	out.Key, out.Value = preview(l.Raw.Key), preview(l.Raw.Value)
 	return out
 }
 

@@ -8,7 +8,7 @@ import (
 
 // Tap implements [cluster.Watcher]. For a forwarded request it returns only the samples of this node's tasks.
 func (in *Inspector) Tap(ctx context.Context, name string) (*cluster.Tapped, error) {
-	out := &cluster.Tapped{Samples: in.o.Local.Tap(name), Silent: []string{}}
+	out := &cluster.Tapped{Samples: in.o.Local.Tap(ctx, name), Silent: []string{}}
 	if cluster.Forwarded(ctx) {
 		return out, nil
 	}

@@ -39,15 +39,12 @@ func (h local) Reports(connector string) []cluster.TaskReport {
 }
 
 // Tap implements [inspect.Local].
-func (h local) Tap(connector string) []*pipeline.Sample {
-	out := []*pipeline.Sample{}
-	for _, t := range h.work.Tasks() {
-		if t.ID.Connector == connector {
-			out = append(out, t.Tap.Look()...)
-		}
-	}
-	return out
+func (h local) Tap(ctx context.Context, connector string) []*pipeline.Sample {
+	return h.work.Tap(ctx, connector)
 }
+
+// Previews implements [inspect.Local].
+func (h local) Previews(config map[string]string) *worker.Previews { return h.work.Previews(config) }
 
 func (h local) report(t *worker.TaskInfo, now time.Time) cluster.TaskReport {
 	m := t.Metrics

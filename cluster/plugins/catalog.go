@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/actors/worker"
 	"github.com/troupeio/troupe/cluster"
-	"github.com/troupeio/troupe/cluster/placement"
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/configprovider"
@@ -39,6 +37,7 @@ type Catalog struct {
 	Log           *slog.Logger // nil: nothing is logged
 
 	passwords sync.Map // the cache of declaredPasswords
+	offline   bool     // there is no worker: its files and the connector's system are out of reach
 }
 
 // toolsPackage has the connectors that Kafka tests itself with. They answer to their
@@ -143,9 +142,6 @@ func (p *Catalog) CheckHere(ctx context.Context, config map[string]*string) (map
 		}
 		return nil, cluster.Errorf(400, "%s", why+p.hints(ctx, out, infos))
 	}
-	if err := checkOwn(out); err != nil {
-		return nil, cluster.Errorf(400, "Connector configuration is invalid and contains the following 1 error(s):\n%s\nYou can also find the above list of errors at the endpoint `/connector-plugins/{connectorType}/config/validate`", err)
-	}
 	return out, nil
 }
 
@@ -202,7 +198,9 @@ func (p *Catalog) hints(ctx context.Context, config map[string]string, infos con
 	}
 	if resolved, _, err := p.Resolver.Resolve(ctx, given); err == nil {
 		for _, text := range p.Resolver.Unresolved(given, resolved) {
-			b.WriteString("\n" + text)
+			if !strings.Contains(connectconfig.Refusal(infos), text) {
+				b.WriteString("\n" + text)
+			}
 		}
 	}
 	return b.String()
@@ -211,45 +209,26 @@ func (p *Catalog) hints(ctx context.Context, config map[string]string, infos con
 // nearestClass returns the plugin that the class in a setting was probably meant to be; "" if
 // the setting has none, or a known one.
 func (p *Catalog) nearestClass(setting, class string) string {
-	var kind connectors.Kind
-	switch {
-	case setting == "key.converter", setting == "value.converter":
-		kind = connectors.ConverterKind
-	case setting == "header.converter":
-		kind = connectors.HeaderConverterKind
-	case strings.HasPrefix(setting, "transforms.") && strings.HasSuffix(setting, ".type"):
-		kind = connectors.TransformationKind
-	case strings.HasPrefix(setting, "predicates.") && strings.HasSuffix(setting, ".type"):
-		kind = connectors.PredicateKind
-	default:
-		return ""
-	}
-	if _, known := p.Registry.Find(class, kind); known {
+	kind := classKind(setting)
+	if _, known := p.Registry.Find(class, kind); known || kind == "" {
 		return ""
 	}
 	return connectconfig.Nearest(connectconfig.FromRegistry(p.Registry), class, kind)
 }
 
-// checkOwn checks a connector's wishes that Kafka Connect doesn't know: where it runs, and
-// by what.
-func checkOwn(config map[string]string) error {
-	if v := strings.TrimSpace(config[connectors.PreferSetting]); v != "" && !strings.EqualFold(v, "jar") && !strings.EqualFold(v, "native") {
-		return fmt.Errorf("Invalid value %s for configuration %s: it can be jar or native", v, connectors.PreferSetting)
+// classKind returns the kind of the transform, predicate or converter whose class a setting names, or "".
+func classKind(setting string) connectors.Kind {
+	switch {
+	case setting == "key.converter", setting == "value.converter":
+		return connectors.ConverterKind
+	case setting == "header.converter":
+		return connectors.HeaderConverterKind
+	case strings.HasPrefix(setting, "transforms.") && strings.HasSuffix(setting, ".type"):
+		return connectors.TransformationKind
+	case strings.HasPrefix(setting, "predicates.") && strings.HasSuffix(setting, ".type"):
+		return connectors.PredicateKind
 	}
-	for _, name := range []string{cluster.LetterPreviewSetting, worker.TapPreviewSetting} {
-		if v := strings.TrimSpace(config[name]); v != "" && !strings.EqualFold(v, "text") && !strings.EqualFold(v, "form") {
-			return fmt.Errorf("Invalid value %s for configuration %s: it can be form or text", v, name)
-		}
-	}
-	if _, _, err := placement.ParseRules(config["placement.require"], config["placement.avoid"]); err != nil {
-		return err
-	}
-	if w, ok := config["placement.weight"]; ok {
-		if n, err := strconv.ParseFloat(strings.TrimSpace(w), 64); err != nil || n <= 0 {
-			return fmt.Errorf("Invalid value %s for configuration placement.weight: it must be a number above 0", w)
-		}
-	}
-	return nil
+	return ""
 }
 
 // validate checks a configuration. toStore says that a connector is accepted that can't run
@@ -291,15 +270,7 @@ func (p *Catalog) validate(ctx context.Context, config map[string]*string, order
 	if class := full["connector.class"]; class != nil {
 		if pl, ok := p.Registry.Choose(connectors.ConnectorChoice(resolved)); ok {
 			plugin := pl.NewConnector()
-			if v, ok := plugin.(connectors.Validator); ok {
-				req.Validator = func(config map[string]string) (out map[string][]string, err error) {
-					err = recovered(func() (err error) {
-						out, err = v.Validate(ctx, config)
-						return err
-					})
-					return out, err
-				}
-			}
+			req.Validator = p.pluginValidator(ctx, plugin, values, resolved)
 			if e, ok := plugin.(connectors.ExactlyOnceSupport); ok {
 				req.ExactlyOnce = e
 			}
@@ -325,6 +296,9 @@ func (p *Catalog) validate(ctx context.Context, config map[string]*string, order
 	}
 	if err == nil && p.ExactlyOnce {
 		p.checkInterval(&infos, resolved, req.Hide)
+	}
+	if err == nil {
+		addOwnErrors(&infos, values)
 	}
 	return infos, err
 }
@@ -358,7 +332,7 @@ func (p *Catalog) tlsFaults(client connectconfig.Client, config map[string]strin
 	default:
 		props = kafkaclient.AdminProps(p.Props, config, "")
 	}
-	if !strings.HasSuffix(strings.ToUpper(strings.TrimSpace(props["security.protocol"])), "SSL") {
+	if p.offline || !strings.HasSuffix(strings.ToUpper(strings.TrimSpace(props["security.protocol"])), "SSL") {
 		return nil
 	}
 	_, err := kafkaclient.TLSConfig(props, false)

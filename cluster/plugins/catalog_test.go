@@ -134,7 +134,7 @@ func TestRefusalsNameTheSlip(t *testing.T) {
 	for name, row := range map[string]struct{ config, want, log string }{
 		"a slip": {"connector.class=FileStreamSource\nname=n\ntpoic=t", end + "\ntpoic is not known; did you mean topic?", "Nothing reads these settings of connector n: tpoic (did you mean topic?)"},
 		"a reference": {"connector.class=FileStreamSource\nname=n\ntopic=t\nbatch.size=${vault:a:b}",
-			end + "\nbatch.size holds ${vault:a:b} as it stands, since the worker's config.providers lists no vault", ""},
+			end + "\nbatch.size has the unresolved reference ${vault:a:b}, because the worker's config.providers lists no vault", ""},
 		"a converter": {"connector.class=FileStreamSource\nname=n\ntopic=t\nvalue.converter=JsonConvertor", end + "\nvalue.converter: did you mean JsonConverter?", ""},
 		"a transform": {"connector.class=FileStreamSource\nname=n\ntopic=t\ntransforms=m\ntransforms.m.type=MaskField$Value",
 			end + "\ntransforms.m.type: did you mean org.apache.kafka.connect.transforms.MaskField$Value?", ""},

@@ -31,6 +31,9 @@ func (r *Recorder) TaskConfigs(name string, applied map[string]string, configs [
 // ConnectorRunning implements [worker.Listener].
 func (r *Recorder) ConnectorRunning(name string) { r.putConnector(name, "RUNNING", "") }
 
+// ConnectorWaiting implements [worker.WaitListener]. The connector stays RUNNING, and its trace gives the reason.
+func (r *Recorder) ConnectorWaiting(name, trace string) { r.putConnector(name, "RUNNING", trace) }
+
 // ConnectorPaused implements [worker.Listener].
 func (r *Recorder) ConnectorPaused(name string) {
 	r.listener.InstanceIdle(name)

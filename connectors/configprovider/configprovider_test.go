@@ -121,9 +121,9 @@ func TestUnresolved(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{
-		"a holds ${vault:db:pw} as it stands, since the worker's config.providers lists no vault",
-		"b holds ${file:" + file + ":none} as it stands, since " + file + " has no none",
-		"c holds ${env:NONE} as it stands, since the provider env has no NONE",
+		"a has the unresolved reference ${vault:db:pw}, because the worker's config.providers lists no vault",
+		"b has the unresolved reference ${file:" + file + ":none}, because " + file + " has no none",
+		"c has the unresolved reference ${env:NONE}, because the provider env has no NONE",
 	}
 	if got := r.Unresolved(config, resolved); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q", got)

@@ -267,7 +267,7 @@ func (r *Resolver) Unresolved(config, resolved map[string]string) (out []string)
 					why = ref.path + " has no " + ref.key
 				}
 			}
-			out = append(out, name+" holds "+text+" as it stands, since "+why)
+			out = append(out, name+" has the unresolved reference "+text+", because "+why)
 		}
 	}
 	return out

@@ -21,7 +21,7 @@ func NoConnector(plugins Plugins, class string) string {
 	if meant := NearestConnector(plugins, class); meant != "" {
 		return "There is no connector " + class + "; did you mean " + meant + "?"
 	}
-	return "Troupe has no connector " + class + ", and nothing on plugin.path has it; GET /connector-plugins lists those that are there."
+	return "Troupe has no connector " + class + ", and nothing on plugin.path has it; install its jar there, or choose a class from the list of plugins."
 }
 
 // NearestConnector returns the connector that a class was probably meant to be; "" if none

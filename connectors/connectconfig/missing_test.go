@@ -25,7 +25,7 @@ func TestMissingClasses(t *testing.T) {
 		"com.github.jcustenborder.CsvSource":         "There is no connector com.github.jcustenborder.CsvSource; did you mean CsvSource?",
 		"FileStreamSorce":                            "There is no connector FileStreamSorce; did you mean FileStreamSource?",
 		"io.aiven.JdbcSinkConnector":                 "There is no connector io.aiven.JdbcSinkConnector; did you mean JdbcSink?",
-		"io.debezium.connector.mysql.MySqlConnector": no + "io.debezium.connector.mysql.MySqlConnector, and nothing on plugin.path has it; GET /connector-plugins lists those that are there.",
+		"io.debezium.connector.mysql.MySqlConnector": no + "io.debezium.connector.mysql.MySqlConnector, and nothing on plugin.path has it; install its jar there, or choose a class from the list of plugins.",
 	} {
 		if got := NoConnector(plugins, class); got != want {
 			t.Errorf("%s: %s", class, got)

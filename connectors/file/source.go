@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/file/textfile"
+	"github.com/troupeio/troupe/connectors/internal/listing"
 )
 
 // Names in the source partition and offset.
@@ -240,7 +241,7 @@ func (t *SourceTask) open(ctx context.Context) (bool, error) {
 		if t.missing.IsZero() {
 			t.missing = time.Now()
 			t.tc.Log().Warn("Couldn't find file " + t.path + " for FileStreamSourceTask, sleeping to wait for it to be created")
-			t.say("the file " + t.path + " (setting file) is not there")
+			t.say("the file " + t.path + " (setting file) is not there" + listing.NearFile(t.path))
 		}
 		return false, nil
 	}

@@ -2,6 +2,7 @@ package jdbc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -120,6 +121,7 @@ func (c *SourceConnector) list(ctx context.Context) ([]database.Name, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.reportNoMatch(all)
 	return c.chosen.choose(all), nil
 }
 
@@ -134,7 +136,6 @@ func (c *SourceConnector) TaskConfigs(ctx context.Context, maxTasks int) ([]map[
 		return nil, err
 	}
 	if len(tables) == 0 {
-		c.cc.Log().Warn("No table matches the settings yet; waiting for one", "settings", c.choice())
 		return nil, nil
 	}
 	groups := split(tables, maxTasks)
@@ -150,7 +151,9 @@ func (c *SourceConnector) TaskConfigs(ctx context.Context, maxTasks int) ([]map[
 func (c *SourceConnector) current(ctx context.Context) ([]database.Name, error) {
 	tables, err := c.list(ctx)
 	if err != nil {
-		err = fmt.Errorf("listing the tables of %s: %w", urlKey, err)
+		if _, named := errors.AsType[*database.ConnectError](err); !named {
+			err = fmt.Errorf("listing the tables of %s: %w", urlKey, err)
+		}
 		if database.Transient(err) {
 			err = connectors.Retriable(err)
 		}
@@ -189,10 +192,15 @@ func (c *SourceConnector) duplicates(same [][]database.Name) string {
 	return text + ".\n\t[" + strings.Join(groups, ", ") + "]"
 }
 
-// choice are the settings that say which tables are read, for the log.
+// choice are the settings that say which tables are read.
 func (c *SourceConnector) choice() string {
+	return c.settings(typesKey, catalogKey, schemaKey, whitelistKey, blacklistKey, includeKey, excludeKey)
+}
+
+// settings returns key=value for each of the keys that is set.
+func (c *SourceConnector) settings(keys ...string) string {
 	var out []string
-	for _, key := range []string{typesKey, catalogKey, schemaKey, whitelistKey, blacklistKey, includeKey, excludeKey} {
+	for _, key := range keys {
 		if text := c.config[key]; text != "" {
 			out = append(out, key+"="+text)
 		}

@@ -149,7 +149,7 @@ func (f findings) unreachable(err error) error {
 	if database.RefusedLogin(err) {
 		key = userKey
 	}
-	err = fmt.Errorf("%s: the database can't be asked: %w", key, err)
+	err = fmt.Errorf("%s: %w", key, err)
 	f.add(key, "%s", err.Error())
 	return err
 }
@@ -171,10 +171,8 @@ func (s *selection) missing(ctx context.Context, server *database.Server, filter
 			continue
 		}
 		message := "the database has no table " + text
-		for _, n := range all {
-			if strings.EqualFold(text, n.Table) || strings.EqualFold(text, n.String()) {
-				message = fmt.Sprintf("the database has no table %s; there is %s", text, n)
-			}
+		if near := nearestTable(text, all); near != "" {
+			message += "; there is " + near
 		}
 		for _, kind := range server.Kind.TableTypes() {
 			i := slices.IndexFunc(hidden()[kind], named)

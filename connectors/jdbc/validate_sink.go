@@ -17,21 +17,9 @@ import (
 // created.
 func (c *SinkConnector) Validate(ctx context.Context, config map[string]string) (map[string][]string, error) {
 	out := findings{}
-	c.keyProblems(config, out)
-	s, err := c.sinkDef().Parse(config)
-	if err != nil {
-		return out, nil // the setting has said so itself
-	}
-	if s.Bool(deleteKey) && !strings.EqualFold(s.String(keyModeKey), "record_key") {
-		out.add(deleteKey, "%s needs %s=record_key: a record without a value has nothing but its key", deleteKey, keyModeKey)
-	}
-	task, err := c.sinkConfig(config)
-	if err != nil {
-		out.note(err, urlKey)
+	task, ok := c.checkSettings(config, out)
+	if !ok {
 		return out, nil
-	}
-	if task.OffsetTable != "" && task.Server.Kind == database.SQLServer {
-		out.add(offsetsKey, "%s: the sink can't keep offsets in SQL Server", offsetsKey)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -88,4 +76,24 @@ func topicsToCheck(config map[string]string, task sink.Config) []string {
 		return nil
 	}
 	return slices.DeleteFunc(configdef.SplitList(config["topics"]), func(topic string) bool { return topic == "" })
+}
+
+// checkSettings checks the settings against each other, and reports whether they make a task's configuration.
+func (c *SinkConnector) checkSettings(config map[string]string, out findings) (task sink.Config, ok bool) {
+	c.keyProblems(config, out)
+	s, err := c.sinkDef().Parse(config)
+	if err != nil {
+		return task, false // the definition reports this itself
+	}
+	if s.Bool(deleteKey) && !strings.EqualFold(s.String(keyModeKey), "record_key") {
+		out.add(deleteKey, "%s needs %s=record_key: a record without a value has nothing but its key", deleteKey, keyModeKey)
+	}
+	if task, err = c.sinkConfig(config); err != nil {
+		out.note(err, urlKey)
+		return task, false
+	}
+	if task.OffsetTable != "" && task.Server.Kind == database.SQLServer {
+		out.add(offsetsKey, "%s: the sink can't keep offsets in SQL Server", offsetsKey)
+	}
+	return task, true
 }

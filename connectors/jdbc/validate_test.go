@@ -98,7 +98,7 @@ func TestValidationOfTheConnection(t *testing.T) {
 		{ofMariaDB.URL + "nope", ofMariaDB.User, urlKey, false},
 	} {
 		config := map[string]string{urlKey: row.url, userKey: row.user, modeKey: bulk, prefixKey: "p"}
-		want := row.want + ": the database can't be asked: "
+		want := row.want + ": "
 		expectOnly(t, &SourceConnector{vendor: confluent}, config, want)
 		if row.away {
 			want = ""

@@ -41,6 +41,8 @@ type Preview struct {
 	Limit int
 	// Scalar appends any value that is not null, an array, a map or a struct.
 	Scalar func(b []byte, v data.Value) []byte
+	// IsName, if set, selects the string keys of maps that are written unchanged and not by Scalar.
+	IsName func(key string) bool
 }
 
 // Append appends v to b. s is the schema of v and may be nil; only [Writer.Date] uses it.
@@ -128,10 +130,13 @@ func (w *Writer) appendMap(b []byte, m *data.MapValue, s *data.Schema) []byte {
 		if i > 0 {
 			b = w.separate(b, ',')
 		}
-		if w.Preview != nil {
-			b = append(b, w.Append(nil, m.KeyAt(i), keys)...) // a key has a limit of its own
-		} else {
-			b = w.quote(b, m.KeyAt(i).String())
+		switch key := m.KeyAt(i); {
+		case w.Preview == nil:
+			b = w.quote(b, key.String())
+		case w.Preview.IsName != nil && key.Kind() == data.KindString && w.Preview.IsName(key.Str()):
+			b = AppendString(b, key.Str())
+		default:
+			b = append(b, w.Append(nil, key, keys)...) // a key has a limit of its own
 		}
 		b = w.Append(w.separate(b, ':'), m.At(i), values)
 	}

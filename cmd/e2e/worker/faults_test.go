@@ -97,7 +97,7 @@ func TestFaults(t *testing.T) {
 		{source, "hang", "connectorStart", "0", "FAILED", "did not return in time"},
 		{source, "hang", "connectorStop", "0", "RUNNING RUNNING", ""},
 		{source, "leak", "poll", "1", "RUNNING RUNNING", ""},
-		{source, "retriable", "poll", "3", "RUNNING RUNNING", "polling failed and is tried again"},
+		{source, "retriable", "poll", "3", "RUNNING RUNNING", "; polling is retried"},
 		{source, "retriable", "start", "1", "RUNNING RUNNING", "it is restarted from the stored offsets"},
 		{source, "error", "poll", "0", "RUNNING FAILED", "probe: poll of"},
 		{source, "poison", "poll", "0", "RUNNING FAILED", "VALUE_CONVERTER"},
@@ -116,7 +116,7 @@ func TestFaults(t *testing.T) {
 		{sink, "hang", "close", "0", "RUNNING RUNNING", ""},
 		{sink, "hang", "stop", "0", "RUNNING RUNNING", ""},
 		{sink, "leak", "put", "1", "RUNNING RUNNING", ""},
-		{sink, "retriable", "put", "3", "RUNNING RUNNING", "put failed and is tried again with the same records"},
+		{sink, "retriable", "put", "3", "RUNNING RUNNING", "; put is retried with the same records"},
 		{sink, "error", "put", "0", "RUNNING FAILED", "Exiting WorkerSinkTask due to unrecoverable exception."},
 		{sink, "poison", "put", "0", "RUNNING FAILED", "is poison on demand"},
 	}

@@ -187,7 +187,7 @@ func TestUntilDoneEnds(t *testing.T) {
 			connectors: func(j *job, topic string) []map[string]string {
 				return []map[string]string{harness.FileSource("in", j.path("in.txt"), topic), harness.FileSink(topic, j.path("out.txt"), topic, "initial_state", "PAUSED")}
 			}},
-		{name: "a database that is away", code: harness.ExitConnector, log: []string{"connection.url: the database can't be asked: ", "connection refused"},
+		{name: "a database that is away", code: harness.ExitConnector, log: []string{"connection.url: ", " is unreachable: ", "connection refused"},
 			connectors: func(_ *job, topic string) []map[string]string {
 				return []map[string]string{{"name": "db", "connector.class": "JdbcSource", "connection.url": fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/x", harness.FreePort(t)), "mode": "bulk", "topic.prefix": topic}}
 			}},

@@ -92,6 +92,6 @@ func TestErrorLinesNameTheCause(t *testing.T) {
 	w.Put("avro", harness.With(harness.FileSink("avro", filepath.Join(dir, "out.txt"), topic),
 		"value.converter", "io.confluent.connect.avro.AvroConverter",
 		"value.converter.schema.registry.url", "http://"+unusedAddr(t)))
-	w.WaitTrace("avro", "RUNNING FAILED", "value.converter is AvroConverter, and the record's value is not in its format but JSON text", "Unknown magic byte!", "Set value.converter="+harness.JSONConverter)
+	w.WaitTrace("avro", "RUNNING FAILED", "value.converter is AvroConverter, but the record's value is JSON text", "Unknown magic byte!", "Set value.converter="+harness.JSONConverter)
 	w.Shutdown()
 }

@@ -61,6 +61,7 @@ func (c *Connector) Start(cc connectors.ConnectorContext, config map[string]stri
 	if _, err := c.dir.list(wholeDirectory); err != nil {
 		return err
 	}
+	c.reportNoMatch(cc, false)
 	cc.Go(func(ctx context.Context) error {
 		c.scan(ctx, cc, scanInterval(v))
 		return nil
@@ -75,8 +76,8 @@ const abilityInterval = time.Second
 func (c *Connector) scan(ctx context.Context, cc connectors.ConnectorContext, interval time.Duration) {
 	tick := time.NewTicker(min(interval, abilityInterval))
 	defer tick.Stop()
-	failing := false
-	for listed := time.Now(); ; {
+	failing, hadTasks := false, false
+	for listed, reported := time.Now(), time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -85,6 +86,11 @@ func (c *Connector) scan(ctx context.Context, cc connectors.ConnectorContext, in
 		c.mu.Lock()
 		shared, assigned := c.shared, c.files
 		c.mu.Unlock()
+		hasTasks, since := shared || len(assigned) > 0, time.Since(reported)
+		if hasTasks != hadTasks || since >= interval && (!hasTasks || since >= noMatchInterval) {
+			reported, hadTasks = time.Now(), hasTasks
+			c.reportNoMatch(cc, hasTasks)
+		}
 		switch canShare := c.canShare(); {
 		case shared && canShare:
 		case shared, canShare && len(assigned) > 0:

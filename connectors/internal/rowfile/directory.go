@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // share selects the files of a directory that belong to one of count tasks.
@@ -79,29 +80,32 @@ type directory struct{ path, pattern string }
 func (d directory) list(s share) ([]string, error) {
 	entries, err := os.ReadDir(d.path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, connectors.Retriable(fmt.Errorf("listing %s: %w", d.path, err)) // it may be mounted late
+		err = connectors.Retriable(fmt.Errorf("listing %s: %w", d.path, err)) // it may be mounted late
+		return nil, advice.With(err, advice.NotFound, advice.Edit("Create the directory, or correct "+DirKey+".", DirKey))
 	}
 	if err != nil {
 		return nil, connectors.Errorf("listing %s: %w", d.path, err)
 	}
 	var out []string
 	for _, e := range entries {
-		name := e.Name()
-		if strings.HasPrefix(name, ".") && !strings.HasPrefix(d.pattern, ".") || !s.has(name) {
-			continue
+		if s.has(e.Name()) && d.matches(e) {
+			out = append(out, filepath.Join(d.path, e.Name()))
 		}
-		if ok, err := filepath.Match(d.pattern, name); err != nil || !ok {
-			continue
-		}
-		path := filepath.Join(d.path, name)
-		if e.Type()&os.ModeSymlink != 0 {
-			if st, err := os.Stat(path); err != nil || !st.Mode().IsRegular() {
-				continue
-			}
-		} else if !e.Type().IsRegular() {
-			continue
-		}
-		out = append(out, path)
 	}
 	return out, nil
+}
+
+// matches reports whether an entry is a regular file, or a link to one, whose name matches the pattern.
+func (d directory) matches(e fs.DirEntry) bool {
+	if strings.HasPrefix(e.Name(), ".") && !strings.HasPrefix(d.pattern, ".") {
+		return false
+	}
+	if ok, err := filepath.Match(d.pattern, e.Name()); err != nil || !ok {
+		return false
+	}
+	if e.Type()&os.ModeSymlink != 0 {
+		st, err := os.Stat(filepath.Join(d.path, e.Name()))
+		return err == nil && st.Mode().IsRegular()
+	}
+	return e.Type().IsRegular()
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/file/textfile"
+	"github.com/troupeio/troupe/connectors/internal/listing"
 	"github.com/troupeio/troupe/connectors/internal/plaintext"
 )
 
@@ -78,9 +79,13 @@ func (r *reader) open() (bool, error) {
 	}
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		if r.rested == nil { // files that were read are often removed
+		if r.rested == nil && !r.missing { // files that were read are often removed
 			r.missing = true
-			r.waitFor(fmt.Sprintf("the file %s (setting %s) is not there", r.path, r.from))
+			reason := fmt.Sprintf("the file %s (setting %s) is not there", r.path, r.from)
+			if r.from == FileKey {
+				reason += listing.NearFile(r.path)
+			}
+			r.waitFor(reason)
 		}
 		return false, nil
 	case err != nil:

@@ -2,9 +2,9 @@ package rowfile
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/errtext"
 )
 
 // waitFor notes what keeps the file from being read to its end.
@@ -49,7 +49,7 @@ func (t *Task) sayWaits() {
 		}
 	}
 	if more > 0 {
-		reason += fmt.Sprintf(" (and %d more files wait)", more)
+		reason += " (and " + errtext.Count(more, "more file") + ")"
 	}
 	if reason != t.said {
 		t.said = reason

@@ -266,5 +266,5 @@ func (s *Server) openPostgres(ctx context.Context) (*pgx.Conn, error) {
 			break
 		}
 	}
-	return nil, errors.Join(errs...)
+	return nil, &ConnectError{s, errors.Join(errs...)}
 }

@@ -15,10 +15,7 @@ func (s *Server) openSQL(ctx context.Context) (*sql.DB, error) {
 	}
 	db := sql.OpenDB(c)
 	if err := db.PingContext(ctx); err != nil {
-		if s.Kind == SQLite { // whose errors name no file
-			err = fmt.Errorf("%s: %w", s.at, err)
-		}
-		return nil, errors.Join(err, db.Close())
+		return nil, &ConnectError{s, errors.Join(err, db.Close())}
 	}
 	return db, nil
 }

@@ -28,6 +28,9 @@ type statementError struct {
 }
 
 func (e *statementError) Error() string {
+	if connecting, ok := errors.AsType[*database.ConnectError](e.err); ok {
+		return connecting.Error()
+	}
 	text := e.doing
 	if e.d != nil {
 		text += " the table " + shown(e.d.name)

@@ -50,11 +50,11 @@ func (t *Task) fit(ctx context.Context, d *target, p plan) (misfit, err error) {
 // create creates the missing table of a target, if the settings and the records allow it.
 func (t *Task) create(ctx context.Context, d *target, l *layout) error {
 	if i := slices.IndexFunc(l.columns, func(c *column) bool { return c.schema == untyped }); i >= 0 {
-		return refusal("the table %s does not exist, and auto.create cannot create it: %s",
-			shown(d.name), noSchemaCure(l.columns[i], "table"))
+		return adviseMissingTable(refusal("the table %s does not exist, and auto.create cannot create it: %s",
+			shown(d.name), noSchemaCure(l.columns[i], "table")), false)
 	}
 	if !t.c.AutoCreate {
-		return refusal("the table %s does not exist; %s", shown(d.name), noTableCure(d.name))
+		return adviseMissingTable(refusal("the table %s does not exist; %s", shown(d.name), noTableCure(d.name)), true)
 	}
 	dialect, err := t.dialect(ctx, d.name)
 	if err != nil {
@@ -101,17 +101,18 @@ func (c *Config) cannotAdd(table database.Name, missing []*column) error {
 	for _, col := range missing {
 		switch {
 		case col.schema == untyped:
-			return refusal("%s, and auto.evolve cannot add one: %s; %s", lacks, noSchemaCure(col, "column"), skip)
+			return adviseMissingColumns(refusal("%s, and auto.evolve cannot add one: %s; %s",
+				lacks, noSchemaCure(col, "column"), skip), false)
 		case col.key && col.schema.Default().IsNull():
 			return refusal("%s; auto.evolve cannot add %s, which is part of the primary key: check pk.mode and pk.fields",
 				lacks, col.name)
 		case !col.optional() && col.schema.Default().IsNull():
-			return refusal("%s; auto.evolve cannot add %s, which is required and has no default value: "+
-				"add the column yourself; %s", lacks, col.name, skip)
+			return adviseMissingColumns(refusal("%s; auto.evolve cannot add %s, which is required and has no default "+
+				"value: add the column yourself; %s", lacks, col.name, skip), false)
 		}
 	}
 	if !c.AutoEvolve {
-		return refusal("%s; add the columns or set auto.evolve=true; %s", lacks, skip)
+		return adviseMissingColumns(refusal("%s; add the columns or set auto.evolve=true; %s", lacks, skip), true)
 	}
 	return nil
 }

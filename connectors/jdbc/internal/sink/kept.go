@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"strconv"
 
 	"github.com/troupeio/troupe/codec/data"
@@ -106,7 +105,7 @@ func (t *Task) KeepOffsets(ctx context.Context, offsets map[connectors.TopicPart
 // waitFor marks an error that goes away by itself.
 func (t *Task) waitFor(err error) error {
 	if transient(err) || outdated(err) {
-		return connectors.Retriable(fmt.Errorf("waiting for the database: %w", err))
+		return connectors.Retriable(err)
 	}
 	return err
 }

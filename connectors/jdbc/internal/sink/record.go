@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // plan says what is to be done with a record. An error names the record.
@@ -25,8 +26,9 @@ func (t *Task) plan(d *target, r *data.Record) (plan, error) {
 // aboutRecord names the record in an error about it, and keeps the error's class. It is one message, because the
 // exception.message header of a dead letter leaves out the cause.
 func aboutRecord(r *data.Record, err error) error {
-	return connectors.Errorf("%w", &connectors.Error{JavaClass: connectors.JavaClass(err),
-		Class: connectors.ClassOf(err), Msg: "record " + place(r) + ": " + err.Error()})
+	a := advice.Of(err)
+	return advice.With(connectors.Errorf("%w", &connectors.Error{JavaClass: connectors.JavaClass(err),
+		Class: connectors.ClassOf(err), Msg: "record " + place(r) + ": " + err.Error()}), a.Cause, a.Cures...)
 }
 
 func (t *Task) layoutOf(d *target, r *data.Record) (l *layout, err error) {

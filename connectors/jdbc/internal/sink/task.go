@@ -7,7 +7,6 @@ package sink
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/jdbc/internal/database"
+	"github.com/troupeio/troupe/internal/errtext"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
@@ -123,7 +123,7 @@ func (t *Task) Put(ctx context.Context, records []data.Record) error {
 		default:
 			t.waiting = true
 			t.tc.Timeout(t.wait())
-			return connectors.Retriable(fmt.Errorf("waiting for the database: %w", err))
+			return connectors.Retriable(err)
 		}
 	}
 }
@@ -296,9 +296,10 @@ func (t *Task) execute(ctx context.Context, runs []run) error {
 			return writeError(runs[:n], err)
 		}
 		if want := len(runs[0].records); counted && count != int64(want) {
-			return refusal("%d tombstones from record %s on deleted %d rows of the table %s; with insert.mode=%s each "+
+			return refusal("%s from record %s on deleted %s of the table %s; with insert.mode=%s each "+
 				"must delete one row, while insert.mode=upsert accepts a tombstone for a missing row",
-				want, place(runs[0].records[0]), count, shown(runs[0].d.name), t.c.Mode)
+				errtext.Count(want, "tombstone"), place(runs[0].records[0]), errtext.Count(int(count), "row"),
+				shown(runs[0].d.name), t.c.Mode)
 		}
 		runs = runs[n:]
 	}

@@ -46,8 +46,9 @@ func (t *Task) failed(ctx context.Context, r *reader, err error) error {
 		return err
 	}
 	if t.failures++; t.failures >= t.c.Attempts {
-		return connectors.Errorf("connecting to the database: %w", err)
+		return connectors.Errorf("%w", err)
 	}
+	t.show(err)
 	retry.Sleep(ctx, t.c.Backoff)
 	return nil
 }

@@ -300,7 +300,7 @@ func TestRefusedLogin(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = task.Poll(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "connecting to the database") || strings.Contains(err.Error(), "geheim") {
+	if err == nil || !strings.Contains(err.Error(), "refuses the login") || strings.Contains(err.Error(), "geheim") {
 		t.Errorf("got the error %v", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/jdbc/internal/database"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
@@ -17,7 +18,7 @@ import (
 type session struct {
 	c    *Config
 	log  *slog.Logger
-	tell func(string) // has the task's status say what it waits for
+	tell func(string, advice.Advice) // has the task's status show what it waits for
 	link link
 	// stop ends the context under which all statements of the link run, and with it the
 	// link: a result outlives the poll that asked for it.
@@ -31,8 +32,9 @@ type session struct {
 	patience time.Duration
 	used     time.Time
 
-	failures int       // in a row
-	since    time.Time // when waiting for the server began
+	failures int          // in a row
+	since    time.Time    // when waiting for the server began
+	shown    advice.Cause // of the wait in the status; "": there is none
 }
 
 // reconnectBackoff spaces the attempts to reach a server.
@@ -150,21 +152,31 @@ func outage(err error) bool {
 func (s *session) wait(ctx context.Context, err error) {
 	s.failures++
 	if s.failures == 1 {
-		s.since = time.Now()
 		return // a connection that was idle may just have been closed
 	}
-	if s.failures == 2 {
-		s.log.Debug("Waiting for the database; reading goes on when it answers", "server", s.c.Server, "err", err)
-		s.tell(fmt.Sprintf("%s does not answer: %v", s.c.Server, err))
-	}
+	s.show(err)
 	retry.Sleep(ctx, reconnectBackoff.Delay(s.failures-2))
+}
+
+// show puts an error of the connection into the task's status, unless that already has one of the same kind.
+func (s *session) show(err error) {
+	text, a := err.Error(), database.AdviceOf(err)
+	if _, named := errors.AsType[*database.ConnectError](err); !named {
+		text, a.Cause = fmt.Sprintf("%s is unavailable: %v", s.c.Server, err), advice.Unreachable
+	}
+	if a.Cause != s.shown {
+		s.shown, s.since = a.Cause, time.Now()
+		s.log.Debug("Waiting for the database", "server", s.c.Server, "err", err)
+		s.tell(text, a)
+	}
 }
 
 // answered notes that the server works.
 func (s *session) answered() {
-	if s.failures > 1 {
+	if s.shown != "" {
+		s.shown = ""
 		s.log.Debug("The database answers again; reading goes on", "after", time.Since(s.since).Round(time.Millisecond))
-		s.tell("")
+		s.tell("", advice.Advice{})
 	}
 	s.failures = 0
 }

@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/jdbc/internal/database"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // mostNamed is how many tables or transactions a status names.
@@ -35,6 +36,15 @@ func (r *reader) status() string {
 	return r.times.notice
 }
 
+// advice returns the cause and the cure of r's status, if they are known.
+func (r *reader) advice() advice.Advice {
+	if database.NoTable(r.problem) {
+		return advice.Advice{Cause: advice.NotFound, Cures: []advice.Cure{advice.Outside(
+			"Restore the table or its name, or change the connector's list of tables or its query.")}}
+	}
+	return database.AdviceOf(r.problem)
+}
+
 // report updates the task's status if r's status has changed.
 func (t *Task) report(r *reader) {
 	if text := r.status(); text != r.reported {
@@ -49,15 +59,19 @@ func (t *Task) showStatus() {
 	if t.unreachable != "" {
 		lines = append(lines, t.unreachable)
 	}
+	a := t.advice
 	var hints []string // last, so that they do not displace a table that stands still
 	for _, r := range t.readers {
 		if r.problem != nil || r.locked || r.hold.waiting() && r.reported != "" {
+			if len(lines) == 0 {
+				a = r.advice()
+			}
 			lines = append(lines, r.reported)
 		} else if r.reported != "" {
 			hints = append(hints, r.reported)
 		}
 	}
-	connectors.Waiting(t.tc, strings.Join(abridged(append(lines, hints...)), "\n"))
+	advice.Waiting(t.tc, strings.Join(abridged(append(lines, hints...)), "\n"), a)
 }
 
 // warnOnce logs a warning unless the reader has logged it before.

@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/jdbc/internal/database"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
@@ -36,7 +37,8 @@ type Task struct {
 	told    bool // a poll has returned nothing since all tables were read
 	// behind decides about an error that came after the rows of the last batch.
 	behind      func(context.Context) error
-	unreachable string // the session's line in the status
+	unreachable string        // the session's line in the status
+	advice      advice.Advice // for that line
 	session
 }
 
@@ -82,8 +84,8 @@ func (t *Task) start(ctx context.Context) error {
 func Start(ctx context.Context, tc connectors.SourceTaskContext, c Config) (*Task, error) {
 	t := &Task{c: c, tc: tc}
 	t.c.BatchRows = max(c.BatchRows, 1)
-	t.session = session{c: &t.c, log: tc.Log(), tell: func(reason string) {
-		t.unreachable = reason
+	t.session = session{c: &t.c, log: tc.Log(), tell: func(reason string, a advice.Advice) {
+		t.unreachable, t.advice = reason, a
 		t.showStatus()
 	}}
 	if err := t.start(ctx); err != nil {

@@ -1,0 +1,69 @@
+package worker
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/errtext"
+)
+
+// connectorContext is what the plugin is given.
+type connectorContext struct{ r *connRun }
+
+// Log implements [connectors.Context].
+func (c connectorContext) Log() *slog.Logger { return c.r.k.log }
+
+// Go implements [connectors.Context].
+func (c connectorContext) Go(f func(context.Context) error) { c.r.goroutines.Go(f) }
+
+// awaitBegin lets Start return first, which may have started what has failed: after it the
+// connector has run, and is started again. One that waits for what has failed gets a moment.
+func (r *connRun) awaitBegin() {
+	t := time.NewTimer(time.Second)
+	defer t.Stop()
+	select {
+	case <-r.begun:
+	case <-r.ctx.Done():
+	case <-t.C:
+	}
+}
+
+// RequestTaskReconfiguration implements [connectors.ConnectorContext].
+func (c connectorContext) RequestTaskReconfiguration() {
+	c.r.report(connReconfigure{})
+}
+
+// CanShareDirectories reports [Config.CanShareDirectories] to the file sources.
+func (c connectorContext) CanShareDirectories() bool {
+	can := c.r.k.w.CanShareDirectories
+	return can == nil || can()
+}
+
+// RaiseError implements [connectors.ConnectorContext].
+func (c connectorContext) RaiseError(err error) {
+	if err == nil {
+		err = connectors.Errorf("the connector's plugin raised an error without saying which")
+	}
+	c.r.report(connFailed{err: err})
+}
+
+// Offsets implements [connectors.ConnectorContext].
+func (c connectorContext) Offsets() connectors.OffsetReader { return c.r.offset }
+
+// Waiting implements [connectors.Waiter].
+func (c connectorContext) Waiting(reason string) { c.WaitingWithAdvice(reason, advice.Advice{}) }
+
+// WaitingWithAdvice serves [advice.Waiting]. The connector stays RUNNING, and its trace has the reason and the cures.
+func (c connectorContext) WaitingWithAdvice(reason string, a advice.Advice) {
+	if reason == "" {
+		c.r.report(connWaiting{})
+		return
+	}
+	if references, theirs := c.r.unresolved.cause(); references != "" {
+		reason, a = references+": "+reason, theirs
+	}
+	c.r.report(connWaiting{errtext.OneLine(reason), a.Text()})
+}
