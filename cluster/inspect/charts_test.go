@@ -29,11 +29,13 @@ func TestFlow(t *testing.T) {
 		{name: "tables", kind: "source", active: []string{"c", "b"}, reports: rate(4), complete: true},
 		{name: "silent", kind: "source", config: config{"topic": "d"}},
 		{name: "regex", kind: "sink", config: config{"topics.regex": "[ab]", "errors.deadletterqueue.topic.name": "dlq"},
-			active: []string{"a", "earlier"}, complete: true, reports: []cluster.TaskReport{{Rate: 5, Skipped: 1,
+			lag: new(int64(7)), active: []string{"a", "earlier"}, complete: true,
+			reports: []cluster.TaskReport{{Rate: 5, Skipped: 1,
 				Partitions: 2, LagRecords: new(int64(7)), TopicLags: map[string]int64{"a": 7, "b": 0}}}},
-		{name: "older", kind: "sink", config: config{"topics": "a, b"}, complete: true,
+		{name: "older", kind: "sink", config: config{"topics": "a, b"}, complete: true, lag: new(int64(7)),
 			reports: []cluster.TaskReport{{Partitions: 2, LagRecords: new(int64(7))}}},
-		{name: "reference", kind: "sink", config: config{"topics": "${env:T}"}, active: []string{"c"}},
+		{name: "reference", kind: "sink", config: config{"topics": "${env:T}"}, active: []string{"c"},
+			lag: new(int64(9))},
 	})
 	var got []string
 	for _, e := range flow.Edges {
@@ -47,7 +49,7 @@ func TestFlow(t *testing.T) {
 		"routed writes a true 2 ?", "second writes a true 3 ?", "tables writes b true ? ?", "tables writes c true ? ?",
 		"silent writes d false ? ?", "regex reads a true 5 7", "regex reads b false ? 0",
 		"regex dead_letters dlq true ? ?", "older reads a false 0 ?", "older reads b false 0 ?",
-		"reference reads c true ? ?", "a 5", "b ?", "c ?", "d ?", "dlq ?",
+		"reference reads c true ? 9", "a 5", "b ?", "c ?", "d ?", "dlq ?",
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

@@ -18,6 +18,18 @@ const (
 
 // FailedLag implements [cluster.Watcher].
 func (in *Inspector) FailedLag(ctx context.Context, name string) (records *int64, seconds *float64) {
+	return in.failedLag(ctx, name, failedLagRefresh)
+}
+
+// SampleFailedLag is [Inspector.FailedLag] for the series, which reads it for as long as the sink stays failed.
+func (in *Inspector) SampleFailedLag(ctx context.Context, name string) *int64 {
+	records, _ := in.failedLag(ctx, name, time.Minute)
+	return records
+}
+
+// failedLag returns the last measurement, and starts a new one if that is older than refresh.
+func (in *Inspector) failedLag(ctx context.Context, name string, refresh time.Duration) (records *int64,
+	seconds *float64) {
 	status, err := in.o.Herder.Status(ctx, name)
 	if err != nil || status.Type != string(connectors.SinkKind) {
 		return nil, nil
@@ -30,7 +42,7 @@ func (in *Inspector) FailedLag(ctx context.Context, name string) (records *int64
 		return nil, nil
 	}
 	in.failedLags.refresh(name,
-		func(_ cluster.ConnectorLag, age time.Duration) bool { return age >= failedLagRefresh },
+		func(_ cluster.ConnectorLag, age time.Duration) bool { return age >= refresh },
 		func(ctx context.Context, _ cluster.ConnectorLag) (cluster.ConnectorLag, error) {
 			return in.Lag(ctx, name, "")
 		})

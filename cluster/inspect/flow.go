@@ -29,8 +29,12 @@ func (in *Inspector) Flow(ctx context.Context, visible func(connector string) bo
 		}
 		config := configs.Config(name)
 		active, _ := in.o.Herder.Topics(ctx, name) // without topic tracking, the configuration names the topics
-		members = append(members, flowMember{name: name, kind: in.o.Plugins.Kind(config), config: config,
-			active: active, reports: reports[name], complete: len(reports[name]) >= configs.TaskCount(name)})
+		m := flowMember{name: name, kind: in.o.Plugins.Kind(config), config: config, active: active,
+			reports: reports[name], complete: len(reports[name]) >= configs.TaskCount(name)}
+		if m.lag, _ = cluster.TotalLag(m.reports); m.isSink() && (m.lag == nil || !m.complete) {
+			m.lag, _ = in.FailedLag(ctx, name)
+		}
+		members = append(members, m)
 	}
 	out := flowOf(members)
 	out.Silent = silent
@@ -43,7 +47,8 @@ type flowMember struct {
 	config     map[string]string // raw
 	active     []string          // the topics that it has used
 	reports    []cluster.TaskReport
-	complete   bool // every task has reported
+	complete   bool   // every task has reported
+	lag        *int64 // of a sink; nil: unknown
 }
 
 func flowOf(members []flowMember) cluster.Flow {
@@ -81,7 +86,7 @@ func flowOf(members []flowMember) cluster.Flow {
 func (m *flowMember) isSink() bool { return m.kind == string(connectors.SinkKind) }
 
 func (m *flowMember) node() cluster.FlowConnector {
-	out := cluster.FlowConnector{Name: m.name, Type: m.kind, Class: m.config["connector.class"]}
+	out := cluster.FlowConnector{Name: m.name, Type: m.kind, Class: m.config["connector.class"], Lag: m.lag}
 	if m.isSink() {
 		out.Pattern = strings.TrimSpace(m.config["topics.regex"])
 	}
@@ -90,7 +95,6 @@ func (m *flowMember) node() cluster.FlowConnector {
 		for _, r := range m.reports {
 			*out.Rate += r.Rate
 		}
-		out.Lag, _ = cluster.TotalLag(m.reports)
 	}
 	return out
 }
@@ -110,7 +114,7 @@ func (m *flowMember) edges(node cluster.FlowConnector) []cluster.FlowEdge {
 		}
 		if len(topics) == 1 {
 			e.Lag = node.Lag
-		} else if node.Lag != nil {
+		} else if node.Lag != nil && m.complete {
 			e.Lag = m.lagIn(topic)
 		}
 		out = append(out, e)

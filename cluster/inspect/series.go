@@ -23,6 +23,9 @@ func (in *Inspector) pullSeries(ctx context.Context) (silent []string) {
 	have := in.o.Series.Versions()
 	return in.askOthers(ctx, func(ctx context.Context, url string) (func(), error) {
 		deltas, err := in.o.SeriesPeers.Series(ctx, url, have)
+		if err != nil && cluster.StatusOf(err) == 404 { // a node of an older version takes no samples
+			err = nil
+		}
 		return func() { in.o.Series.Merge(deltas) }, err
 	})
 }

@@ -116,7 +116,6 @@ func (n *Node) Start(ctx context.Context) (_ *Core, err error) {
 		co.Start(c.member.group, c.toWorker, c.herder.ReconcileAll)
 	}
 	c.herder.Start(c.server)
-	n.startSeries(c)
 	c.startHistory()
 	c.Services = n.services(c, local{c.worker, states, rates, n.Plugins.Resolver.Hide})
 	c.Metrics = n.metricsHandler(ctx, c, c.worker, states, deadLetters, co)
@@ -150,7 +149,7 @@ func (n *Node) sinkGroups() *herder.KafkaGroups {
 	return &herder.KafkaGroups{Worker: n.Settings.Props, Log: n.Log}
 }
 
-// services returns the interfaces through which REST reaches a core.
+// services starts the inspector and its series, and returns the interfaces through which REST reaches a core.
 func (n *Node) services(c *Core, l local) cluster.Services {
 	s := cluster.Services{API: c.herder}
 	o := inspect.Options{Node: n.Worker, WorkerID: n.Worker, Herder: c.herder, Configs: c.stores.configs,
@@ -163,6 +162,7 @@ func (n *Node) services(c *Core, l local) cluster.Services {
 	}
 	inspector := inspect.New(o)
 	s.Watcher, c.closers = inspector, append(c.closers, inspector.Close)
+	n.startSeries(c, inspector)
 	return s
 }
 

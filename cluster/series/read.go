@@ -34,6 +34,7 @@ type total struct {
 	records, errors, lag           int64
 	stayed, arrived, left, wanted  int
 	sampled, isNew, hasLag, lagGap bool
+	wholeLag                       *int64 // replaces lag
 }
 
 func (t *total) add(p Point) {
@@ -44,9 +45,11 @@ func (t *total) add(p Point) {
 	t.arrived += int(p.Arrived)
 	t.left += int(p.Left)
 	t.wanted = max(t.wanted, int(p.Wanted))
-	switch p.Lag {
-	case noPartitions:
-	case unknownLag:
+	switch {
+	case p.WholeLag:
+		t.wholeLag = new(p.Lag)
+	case p.Lag == noPartitions:
+	case p.Lag == unknownLag:
 		t.lagGap = true
 	default:
 		t.lag, t.hasLag = t.lag+p.Lag, true
@@ -61,7 +64,9 @@ func (t *total) value() Value {
 		return Value{}
 	}
 	v := Value{Known: true, Records: t.records, Errors: t.errors}
-	if t.hasLag && !t.lagGap {
+	if t.wholeLag != nil {
+		v.LagKnown, v.Lag = true, *t.wholeLag
+	} else if t.hasLag && !t.lagGap {
 		v.LagKnown, v.Lag = true, t.lag
 	}
 	return v

@@ -16,6 +16,9 @@ type Node interface {
 	Running() map[*stats.Metrics]bool
 	// Wanted returns the number of a connector's task configurations, and when they were written.
 	Wanted(connector string) (tasks int, written time.Time)
+	// FailedLag returns the lag of a sink with failed tasks, which cannot report it. It is nil if it is unknown,
+	// and for other connectors.
+	FailedLag(ctx context.Context, connector string) *int64
 }
 
 // Sampler records the counters of a node's tasks at the end of each step.
@@ -55,9 +58,23 @@ func (s *Sampler) Run(ctx context.Context, node Node) {
 		}
 		// After a suspension or a jump of the clock, the counters do not belong to one step.
 		if samples := s.sample(node, now); current == step+1 {
+			addFailedLags(ctx, node, samples)
 			s.store.record(step, samples)
 		}
 		step = current
+	}
+}
+
+// addFailedLags completes the samples of connectors whose tasks on this node have no partitions and no progress.
+func addFailedLags(ctx context.Context, node Node, samples map[string]Point) {
+	for name, p := range samples {
+		if p.Lag >= 0 || p.Records > 0 {
+			continue
+		}
+		if lag := node.FailedLag(ctx, name); lag != nil {
+			p.Lag, p.WholeLag = *lag, true
+			samples[name] = p
+		}
 	}
 }
 

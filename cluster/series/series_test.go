@@ -27,6 +27,7 @@ type testCluster struct {
 	written time.Time
 
 	requests, bytes atomic.Int64
+	failedLag       atomic.Pointer[int64]
 }
 
 type testNode struct {
@@ -91,6 +92,8 @@ func (c *testCluster) Series(_ context.Context, url string, have Versions) (out 
 }
 
 func (c *testCluster) Wanted(string) (int, time.Time) { return c.tasks, c.written }
+
+func (c *testCluster) FailedLag(context.Context, string) *int64 { return c.failedLag.Load() }
 
 func (n *testNode) Running() map[*stats.Metrics]bool {
 	n.mu.Lock()
@@ -226,6 +229,8 @@ func TestLagAndErrors(t *testing.T) {
 		}
 		work() // the ends expire
 		check(Value{Known: true})
+		n.failedLag.Store(new(int64(70)))
+		check(Value{Known: true, LagKnown: true, Lag: 70})
 	})
 }
 
