@@ -48,6 +48,7 @@ func (s *securedCluster) routeSteps(name string) []routeStep {
 		config["topics"]))
 	steps := []routeStep{
 		{"editor", "PUT /connector-plugins/{plugin}/config/validate", 200, config},
+		{"editor", "POST /config/check", 200, config},
 		{"editor", "POST /connectors", 201, map[string]any{"name": name, "config": config}},
 		{"editor", "PUT " + c + "/config", 200, config},
 		{"editor", "PATCH " + c + "/config", 200, map[string]string{"tasks.max": "1"}},
