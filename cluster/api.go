@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/troupeio/troupe/cluster/store"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 )
@@ -27,6 +28,7 @@ type InstanceStatus struct {
 	WorkerID string
 	Version  *string // of the plugin; nil when unknown
 	Trace    string
+	Run      store.Run // the start that this status describes
 }
 
 // TaskStatus is the state of one task.
@@ -134,6 +136,8 @@ type API interface {
 	DeleteConnector(ctx context.Context, name string) error
 
 	Status(ctx context.Context, name string) (ConnectorStatus, error)
+	// Rollout returns the status, and which of its parts describe the stored configuration.
+	Rollout(ctx context.Context, name string) (ConnectorStatus, *Rollout, error)
 	Tasks(ctx context.Context, name string) ([]TaskInfo, error)
 	TaskStatus(ctx context.Context, id connectors.TaskID) (TaskStatus, error)
 

@@ -85,6 +85,8 @@ type ConnectorStatus struct {
 	Connector InstanceStatus `json:"connector"`
 	Tasks     []TaskStatus   `json:"tasks"`
 	Type      string         `json:"type"`
+	// Rollout is present only with expand=rollout.
+	Rollout *cluster.Rollout `json:"rollout,omitempty"`
 }
 
 func instanceOf(s cluster.InstanceStatus) InstanceStatus {
@@ -372,9 +374,17 @@ func (a *herderAPI) status(w http.ResponseWriter, r *request) {
 		if err != nil {
 			return err
 		}
-		s, err := herder.Status(ctx, r.vars["connector"])
+		var s cluster.ConnectorStatus
+		var rollout *cluster.Rollout
+		if slices.Contains(r.query["expand"], "rollout") {
+			s, rollout, err = herder.Rollout(ctx, r.vars["connector"])
+		} else {
+			s, err = herder.Status(ctx, r.vars["connector"])
+		}
 		if err == nil {
-			writeJSON(w, http.StatusOK, statusOf(s))
+			body := statusOf(s)
+			body.Rollout = rollout
+			writeJSON(w, http.StatusOK, body)
 		}
 		return err
 	})

@@ -338,6 +338,14 @@ paths:
       tags:
       - connectors
       summary: The states of a connector and its tasks
+      parameters:
+      - name: expand
+        in: query
+        description: With `rollout`, the response also reports which states describe the stored configuration.
+        schema:
+          type: string
+          enum:
+          - rollout
       responses:
         '200':
           description: Tasks are sorted by number.
@@ -2795,6 +2803,46 @@ components:
           id:
             type: integer
       - $ref: '#/components/schemas/InstanceStatus'
+    UnitRollout:
+      type: object
+      required:
+      - task
+      - run
+      - current
+      properties:
+        task:
+          type: integer
+          description: The task's number, or -1 for the connector instance.
+        run:
+          type: string
+          description: Changes with each start and each requested restart. Empty if the status does not record it.
+        current:
+          type: boolean
+          description: The run uses the stored configuration.
+    Rollout:
+      type: object
+      required:
+      - caught_up
+      - target
+      - tasks
+      - units
+      properties:
+        caught_up:
+          type: boolean
+          description: The node has read the config topic to its end.
+        target:
+          type: string
+          enum:
+          - RUNNING
+          - PAUSED
+          - STOPPED
+        tasks:
+          type: integer
+          description: The number of tasks of the stored configuration, or -1 until the connector has generated them.
+        units:
+          type: array
+          items:
+            $ref: '#/components/schemas/UnitRollout'
     ConnectorStatus:
       type: object
       required:
@@ -2803,6 +2851,8 @@ components:
       - tasks
       - type
       properties:
+        rollout:
+          $ref: '#/components/schemas/Rollout'
         name:
           type: string
         connector:

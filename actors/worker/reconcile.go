@@ -150,6 +150,19 @@ func (w *Worker) stopUnwanted(c actor.Context, name string) {
 	}
 }
 
+// StartListener is a [Listener] that needs to know which configuration the states that it receives describe.
+type StartListener interface {
+	// Starting reports that a task, or with task number -1 a connector's instance, starts with the given Version.
+	// Its predecessor on this node has ended, and reports no further state.
+	Starting(id connectors.TaskID, version int64)
+}
+
+func (w *Worker) announce(p part, version int64) {
+	if l, ok := w.Listener.(StartListener); ok {
+		l.Starting(connectors.TaskID(p), version)
+	}
+}
+
 func (w *Worker) startConnector(c actor.Context, name string) {
 	want, ok := w.wanted.Connectors[name]
 	if !ok || w.isHere(part{name, -1}) {
@@ -157,6 +170,7 @@ func (w *Worker) startConnector(c actor.Context, name string) {
 	}
 	info := &ConnectorInfo{Name: name}
 	w.conns.Store(name, info)
+	w.announce(part{name, -1}, want.Version)
 	pid := c.SpawnPrefix(w.connectorProps(name, want, info, w.restarts[name]), "connector-")
 	delete(w.restarts, name)
 	w.connectors[name] = &runningConnector{pid: pid, version: want.version(), target: want.Target}
@@ -172,6 +186,7 @@ func (w *Worker) startTask(c actor.Context, h *handover, id connectors.TaskID) {
 	throttle := flow.NewThrottle()
 	setThrottle(throttle, want, nil)
 	permit := w.Lease.Permit(id, want.Member, want.Epoch)
+	w.announce(part(id), want.Version)
 	pid := c.SpawnPrefix(w.taskProps(id, want, throttle, permit), "task-")
 	w.tasks[id] = &runningTask{pid: pid, throttle: throttle, permit: permit, version: want.version(), paused: want.Paused,
 		missing: !w.Registry.Settled(connectors.ConnectorChoice(want.Connector))}

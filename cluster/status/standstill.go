@@ -62,7 +62,7 @@ func (v *LeaseView) Cause() string {
 // unable to write its statuses and to read other nodes' statuses.
 func (v *LeaseView) instance(u cluster.Unit, stored store.Status) cluster.InstanceStatus {
 	st := cluster.InstanceStatus{State: stored.State, WorkerID: stored.WorkerID, Version: stored.Version,
-		Trace: stored.Trace}
+		Trace: stored.Trace, Run: stored.Run}
 	if st.State != "RUNNING" {
 		return st
 	}

@@ -55,12 +55,15 @@ type Recorder struct {
 
 	mu        sync.Mutex
 	epochs    map[cluster.Unit]int64     // the epoch in which each unit runs here, or last ran
+	runs      map[cluster.Unit]store.Run // the last start of each unit on this node
+	lastRun   int64                      // the highest ID in runs
 	topicSeen map[string]map[string]bool // by connector
 }
 
 // New returns a recorder. Call Start before it writes a status.
 func New(o Options) *Recorder {
-	return &Recorder{o: o, epochs: make(map[cluster.Unit]int64), topicSeen: make(map[string]map[string]bool)}
+	return &Recorder{o: o, epochs: make(map[cluster.Unit]int64), runs: make(map[cluster.Unit]store.Run),
+		topicSeen: make(map[string]map[string]bool)}
 }
 
 // Start sets the parts that are built after the recorder. g is nil on a worker without a cluster.
@@ -96,8 +99,12 @@ func (r *Recorder) Epoch(u cluster.Unit) *int64 {
 
 // Put writes the status of a unit for the assignment with the given epoch.
 func (r *Recorder) Put(u cluster.Unit, epoch *int64, state, trace string) {
+	r.put(u, epoch, store.Run{}, state, trace)
+}
+
+func (r *Recorder) put(u cluster.Unit, epoch *int64, run store.Run, state, trace string) {
 	st := store.Status{State: state, Trace: r.o.Plugins.Resolver.Hide(trace), WorkerID: r.o.WorkerID,
-		Generation: r.group.Generation(), Epoch: epoch}
+		Generation: r.group.Generation(), Epoch: epoch, Run: run}
 	if state != statusUnassigned && state != store.Destroyed {
 		st.Version = r.o.Plugins.Version(r.o.Configs.Snapshot().Config(u.Connector))
 	}
@@ -126,11 +133,12 @@ const statusUnassigned = "UNASSIGNED"
 
 func (r *Recorder) putConnector(name, state, trace string) {
 	u := placement.Instance(name)
-	r.Put(u, r.Epoch(u), state, trace)
+	r.put(u, r.Epoch(u), r.run(u), state, trace)
 }
 
 func (r *Recorder) putTask(id connectors.TaskID, state, trace string) {
-	r.Put(cluster.Unit(id), r.Epoch(cluster.Unit(id)), state, trace)
+	u := cluster.Unit(id)
+	r.put(u, r.Epoch(u), r.run(u), state, trace)
 }
 
 // Unassigned records that the assignment with the given epoch has ended. It removes the unit's status if the unit
@@ -149,6 +157,7 @@ func (r *Recorder) Unassigned(u cluster.Unit, epoch *int64, cause string) {
 		r.mu.Lock()
 		if !r.configured(u) { // it may have been created and assigned again meanwhile
 			delete(r.epochs, u)
+			delete(r.runs, u)
 		}
 		r.mu.Unlock()
 	}
@@ -229,7 +238,9 @@ func (r *Recorder) ResetTopics(connector string) {
 }
 
 // Restarting marks a unit as RESTARTING because a user requested its restart.
-func (r *Recorder) Restarting(u cluster.Unit) { r.Put(u, r.Epoch(u), "RESTARTING", "") }
+func (r *Recorder) Restarting(u cluster.Unit) {
+	r.put(u, r.Epoch(u), r.restartRun(u), "RESTARTING", "")
+}
 
 // Lease returns the view of this node's lease, which is nil on a worker without a cluster.
 func (r *Recorder) Lease() *LeaseView { return r.group.Lease() }

@@ -26,6 +26,8 @@ type Status struct {
 	// Epoch is the stay that the status is of; nil without one, as Kafka Connect's are.
 	// It travels in a header of the record.
 	Epoch *int64
+	// Run identifies the start that the status describes. It travels in a header of the record.
+	Run Run
 }
 
 // TaskStatus is the status of one task of a connector.

@@ -284,6 +284,9 @@ func (s *StatusStore) send(k statusKey) {
 	if e := v.status.Epoch; e != nil {
 		rec.Headers = []kgo.RecordHeader{EpochHeader(*e)}
 	}
+	if run := v.status.Run; run.Known() {
+		rec.Headers = append(rec.Headers, run.header())
+	}
 	s.mu.Unlock()
 	done := func(r *kgo.Record, err error) {
 		cancel()
@@ -363,7 +366,7 @@ func (s *StatusStore) records(recs []*kgo.Record) {
 		if e, ok := EpochOf(r); ok {
 			epoch = &e
 		}
-		s.at = r.Timestamp
+		s.at, s.recordRun = r.Timestamp, runOf(r)
 		if k, _, late := s.apply(string(r.Key), r.Value, r.Offset, epoch); late {
 			again = append(again, k)
 		}

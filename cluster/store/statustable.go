@@ -20,6 +20,8 @@ type statusTable struct {
 	history *Events   // nil: nobody keeps any
 	at      time.Time // of the record that is applied; of whoever reads
 
+	recordRun Run // of the record that is applied; owned by the reader
+
 	mu      sync.Mutex
 	byOwner map[string]map[statusKey]*statusEntry // by connector
 	ended   []endedStatus                         // removed not long ago, oldest first
@@ -108,7 +110,7 @@ func (t *statusTable) apply(key string, value []byte, offset int64, epoch *int64
 		}
 	}
 	if k.kind != topicStatus {
-		v.status.Epoch = epoch
+		v.status.Epoch, v.status.Run = epoch, t.recordRun
 	}
 	if errors.Is(err, errUnknownKey) {
 		t.log.Warn("Ignoring a record of the status topic with an unknown key", "key", key, "offset", offset)
