@@ -108,7 +108,7 @@ func rootCommand(stdout, stderr io.Writer, plugins []connectors.Plugin) *cobra.C
 	addGroup(root, "To prepare a cluster:", doctorCommand(plugins), internalTopicsCommand(plugins),
 		usersCommand())
 	addGroup(root, "To manage connectors, against any node (--to URL, TROUPE_URL, or this machine):",
-		manageCommands(stdout, stderr)...)
+		manageCommands(stdout, stderr, plugins)...)
 	root.AddCommand(versionCommand())
 	addHelp(root)
 	return root

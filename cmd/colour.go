@@ -5,6 +5,8 @@ import (
 	"io"
 	"os"
 	"runtime"
+
+	"golang.org/x/term"
 )
 
 // Escape sequences of terminals.
@@ -26,11 +28,7 @@ func coloured(w io.Writer, getenv func(string) string) io.Writer {
 // isTerminal reports whether something is a terminal.
 func isTerminal(x any) bool {
 	f, ok := x.(*os.File)
-	if !ok {
-		return false
-	}
-	st, err := f.Stat()
-	return err == nil && st.Mode()&os.ModeCharDevice != 0
+	return ok && term.IsTerminal(int(f.Fd()))
 }
 
 // painter colours lines of slog's text handler, which it gets one at a time.

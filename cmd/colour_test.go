@@ -25,13 +25,17 @@ func TestPainter(t *testing.T) {
 	}
 }
 
-// TestColoured needs no terminal: the null device counts as one.
 func TestColoured(t *testing.T) {
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer null.Close()
+	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer terminal.Close()
 	file, err := os.Create(t.TempDir() + "/log")
 	if err != nil {
 		t.Fatal(err)
@@ -43,10 +47,11 @@ func TestColoured(t *testing.T) {
 		env  map[string]string
 		want bool
 	}{
-		{"terminal", null, nil, true},
+		{"terminal", terminal, nil, true},
+		{"null device", null, nil, false},
 		{"file", file, nil, false},
-		{"NO_COLOR", null, map[string]string{"NO_COLOR": "1"}, false},
-		{"dumb terminal", null, map[string]string{"TERM": "dumb"}, false},
+		{"NO_COLOR", terminal, map[string]string{"NO_COLOR": "1"}, false},
+		{"dumb terminal", terminal, map[string]string{"TERM": "dumb"}, false},
 	} {
 		if _, got := coloured(tt.file, func(k string) string { return tt.env[k] }).(painter); got != tt.want {
 			t.Errorf("%s: %v", tt.name, got)

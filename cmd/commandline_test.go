@@ -93,6 +93,7 @@ func TestStreamsAndExitCodes(t *testing.T) {
 		{"-h", 0, "--ephemeral", ""},
 		{"--help", 0, "--worker-config", ""},
 		{"help nothing --all", 0, "--log-format", ""},
+		{"help stauts", 0, `There is no command "stauts". Did you mean status?`, ""},
 		{"help why", 0, "troupe why NAME", ""},
 		{"help dev", 0, "--kafka", ""},
 		{"why -help --bad", 0, "troupe why NAME", ""},

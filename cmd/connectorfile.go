@@ -1,71 +1,58 @@
 package cmd
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/troupeio/troupe/cluster"
-	"github.com/troupeio/troupe/codec/configtext"
-	"github.com/troupeio/troupe/codec/properties"
+	"github.com/troupeio/troupe/cmd/internal/connectorfile"
 	"github.com/troupeio/troupe/connectors/configprovider"
 	"github.com/troupeio/troupe/connectors/connectconfig"
-	"github.com/troupeio/troupe/restapi"
 )
 
-// readConnectorFile reads a connector's file: .properties, or JSON that is either a flat
-// object of settings or a create request. Content decides, as in Kafka Connect, and not the
-// file's name.
-func readConnectorFile(path string) (*restapi.ConnectorFile, error) {
-	text, err := configtext.Read(path)
+// readConnectors returns the connectors in a file of a worker's command line.
+func readConnectors(path string) ([]*connectorfile.Connector, error) {
+	f, err := connectorfile.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
-		return restapi.ReadConnector(text)
+	if len(f.Connectors) == 0 {
+		return nil, errors.New("the file has no connector")
 	}
-	p, err := properties.Parse(bytes.NewReader(text))
-	if strings.EqualFold(filepath.Ext(path), ".json") {
+	return f.Connectors, nil
+}
+
+// createFromFiles creates or updates the connectors that files describe, and returns their names.
+func (p *process) createFromFiles(ctx context.Context, paths []string) (names []string, err error) {
+	for _, path := range paths {
+		list, err := readConnectors(path)
 		if err != nil {
-			return nil, errNoObject
+			return nil, fmt.Errorf("creating the connector of %s: %w", path, err)
 		}
-		if _, ok := p.Get("connector.class"); !ok {
-			return nil, errNoObject
+		for _, c := range list {
+			for _, warning := range c.Warnings {
+				p.log.Warn(warning, "file", path)
+			}
+			if slices.Contains(names, c.Name) {
+				p.log.Warn("the connector is defined more than once; the last definition counts",
+					"connector", c.Name, "file", path)
+			}
+			if err := p.create(ctx, c); err != nil {
+				if len(list) > 1 {
+					path = fmt.Sprintf("%s (%s)", path, c.Name)
+				}
+				return nil, fmt.Errorf("creating the connector of %s: %w", path, err)
+			}
+			names = append(names, c.Name)
 		}
 	}
-	if err != nil {
-		return nil, err
-	}
-	f := &restapi.ConnectorFile{Name: p.Map()["name"], Config: p.Map(), Slips: p.LostBackslashes()}
-	for _, e := range p.Entries() {
-		if around := properties.Slip(e.Value); around != "" {
-			f.Slips = append(f.Slips, fmt.Sprintf("%s (line %d) %s", e.Key, e.Line, around))
-		}
-	}
-	return f, nil
+	return names, nil
 }
 
-var errNoObject = errors.New("it holds no JSON object: the first character has to be {")
-
-// createFromFile creates or updates the connector that a file describes.
-func (p *process) createFromFile(ctx context.Context, path string) error {
-	f, err := readConnectorFile(path)
-	if err != nil {
-		return err
-	}
-	for _, slip := range f.Slips {
-		p.log.Warn(slip, "file", path)
-	}
-	if len(f.Outside) > 0 {
-		p.log.Warn(`settings outside of "config" are not read`, "file", path, "settings", f.Outside)
-	}
-	return p.create(ctx, f)
-}
-
-func (p *process) create(ctx context.Context, f *restapi.ConnectorFile) error {
+func (p *process) create(ctx context.Context, f *connectorfile.Connector) error {
 	config, doubled := connectconfig.FixLists(connectconfig.FromRegistry(p.plugins.Registry), f.Config)
 	if len(doubled) > 0 {
 		p.log.Warn("lists in the connector's file have blank or repeated elements, which are left out", "connector", f.Name, "settings", doubled)
@@ -90,6 +77,6 @@ func (p *process) create(ctx context.Context, f *restapi.ConnectorFile) error {
 	if err != nil {
 		return err
 	}
-	_, _, err = herder.PutConnector(ctx, f.Name, checked, f.Initial, true)
+	_, _, err = herder.PutConnector(ctx, f.Name, checked, f.StartState(), true)
 	return err
 }

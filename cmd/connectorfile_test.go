@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupeio/troupe/cmd/internal/connectorfile"
 	"github.com/troupeio/troupe/connectors"
 )
 
@@ -18,7 +19,7 @@ func TestReadConnectorFile(t *testing.T) {
 	for name, row := range map[string]struct {
 		file, text string
 		paused     bool
-		outside    []string
+		warnings   []string
 	}{
 		"properties":                  {file: "c.properties", text: "name=rows\nconnector.class=CsvSource\ntopic=Zürich\ntasks.max=2\n"},
 		"properties of Notepad":       {file: "c.properties", text: "\ufeffname=rows\r\nconnector.class=CsvSource\r\ntopic=Zürich\r\ntasks.max=2"},
@@ -32,7 +33,7 @@ func TestReadConnectorFile(t *testing.T) {
 			text: `{"name": "rows", "initial_state": "PAUSED", "config": {"connector.class": "CsvSource", "topic": "Zürich", "tasks.max": "2"}}`},
 		"what GET answers": {file: "c.json",
 			text: `{"name": "rows", "config": {"name": "rows", "connector.class": "CsvSource", "topic": "Zürich", "tasks.max": "2"}, "tasks": [{"connector": "rows", "task": 0}], "type": "source"}`},
-		"a setting outside": {file: "c.json", outside: []string{"transforms"},
+		"a setting outside": {file: "c.json", warnings: []string{`transforms (line 1) is outside of "config" and is ignored`},
 			text: `{"name": "rows", "config": {"connector.class": "CsvSource", "topic": "Zürich", "tasks.max": "2"}, "transforms": "a"}`},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -40,7 +41,7 @@ func TestReadConnectorFile(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if f.Name != "rows" || !maps.Equal(f.Config, config) || !slices.Equal(f.Outside, row.outside) {
+			if f.Name != "rows" || !maps.Equal(f.Config, config) || !slices.Equal(f.Warnings, row.warnings) {
 				t.Errorf("got %+v", f)
 			}
 			if row.paused != (f.Initial != nil && *f.Initial == connectors.Paused) {
@@ -56,8 +57,8 @@ func TestSlipsInConnectorFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(f.Slips) != 2 || !strings.HasPrefix(f.Slips[0], "file (line 3) is a path with single backslashes") || !strings.HasPrefix(f.Slips[1], "topic (line 2) has quotes") {
-		t.Errorf("got %q", f.Slips)
+	if len(f.Warnings) != 2 || !strings.HasPrefix(f.Warnings[0], "file (line 3) is a path with single backslashes") || !strings.HasPrefix(f.Warnings[1], "topic (line 2) has quotes") {
+		t.Errorf("got %q", f.Warnings)
 	}
 }
 
@@ -76,6 +77,15 @@ func TestReadConnectorFileErrors(t *testing.T) {
 			}
 		})
 	}
+}
+
+// readConnectorFile returns the first connector of a file.
+func readConnectorFile(path string) (*connectorfile.Connector, error) {
+	list, err := readConnectors(path)
+	if err != nil {
+		return nil, err
+	}
+	return list[0], nil
 }
 
 func write(t *testing.T, name, text string) string {

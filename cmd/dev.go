@@ -18,8 +18,8 @@ import (
 	"github.com/troupeio/troupe/cmd/dev"
 	"github.com/troupeio/troupe/cmd/dev/devbroker"
 	"github.com/troupeio/troupe/cmd/dev/devregistry"
+	"github.com/troupeio/troupe/cmd/internal/connectorfile"
 	"github.com/troupeio/troupe/connectors"
-	"github.com/troupeio/troupe/restapi"
 )
 
 const defaultREST = "127.0.0.1:8083"
@@ -102,7 +102,7 @@ func (p *process) createDemo(ctx context.Context, demo *dev.Demo) error {
 			if info, err := herder.Connector(ctx, c["name"]); err == nil && maps.Equal(info.Config, c) {
 				return
 			}
-			if err := p.create(ctx, &restapi.ConnectorFile{Name: c["name"], Config: c}); err != nil {
+			if err := p.create(ctx, &connectorfile.Connector{Name: c["name"], Config: c}); err != nil {
 				errs[i] = fmt.Errorf("creating the demonstration's connector %s: %w", c["name"], err)
 			}
 		})
@@ -131,17 +131,11 @@ func (p *process) createForDev(ctx context.Context, files []string, b *banner) e
 			own[c["name"]] = true
 		}
 		err = p.createDemo(ctx, b.demo)
+	} else {
+		b.created, err = p.createFromFiles(ctx, files)
 	}
-	for _, path := range files {
-		f, err := readConnectorFile(path)
-		if err == nil {
-			err = p.create(ctx, f)
-		}
-		if err != nil {
-			return fmt.Errorf("creating the connector of %s: %w", path, err)
-		}
-		own[f.Name] = true
-		b.created = append(b.created, f.Name)
+	for _, name := range b.created {
+		own[name] = true
 	}
 	b.earlier = slices.DeleteFunc(earlier, func(name string) bool { return own[name] })
 	return err

@@ -27,6 +27,22 @@ func addHelp(root *cobra.Command) {
 	help := subcommand(root, "help")
 	help.Short = "print the help for a command"
 	help.FParseErrWhitelist.UnknownFlags = true
+	printHelp := help.Run
+	help.Run = func(c *cobra.Command, args []string) {
+		printHelp(c, args)
+		if len(args) > 0 && subcommand(root, args[0]) == nil {
+			if hint := suggest(args[0], commandNames(root), ""); hint != "" {
+				fmt.Fprintf(c.OutOrStdout(), "\nThere is no command %q.%s\n", args[0], hint)
+			}
+		}
+	}
+}
+
+func commandNames(root *cobra.Command) (names []string) {
+	for _, c := range root.Commands() {
+		names = append(names, c.Name())
+	}
+	return names
 }
 
 // printWorkerFlags prints the flags of the commands that take a worker's properties.
@@ -60,12 +76,8 @@ func unknownCommand(root *cobra.Command, args []string) error {
 		root.HelpFunc()(root, nil)
 		return &fatal{exitUsage, errors.New("which command?")}
 	}
-	var names []string
-	for _, c := range root.Commands() {
-		names = append(names, c.Name())
-	}
-	return &fatal{exitUsage,
-		fmt.Errorf("there is no command %q.%s troupe help lists the commands", args[0], suggest(args[0], names, ""))}
+	hint := suggest(args[0], commandNames(root), "")
+	return &fatal{exitUsage, fmt.Errorf("there is no command %q.%s troupe help lists the commands", args[0], hint)}
 }
 
 // flagError returns a function that adds an exit code and suggestions to an error of the flag parser.

@@ -5,19 +5,23 @@ import (
 	"errors"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/troupeio/troupe/cluster"
+	"github.com/troupeio/troupe/cluster/plugins"
 	"github.com/troupeio/troupe/cmd/manage"
+	"github.com/troupeio/troupe/connectors"
 )
 
 // manageCommands returns the commands that manage connectors over REST.
-func manageCommands(stdout, stderr io.Writer) []*cobra.Command {
-	with := manage.IO{In: os.Stdin, Out: stdout, Err: stderr, Getenv: os.Getenv, Terminal: isTerminal(os.Stdin) && isTerminal(stdout),
-		ConfigDir: os.UserConfigDir, Connector: readConnectorFile, Now: time.Now}
-	if term.IsTerminal(int(os.Stdin.Fd())) {
+func manageCommands(stdout, stderr io.Writer, builtIn []connectors.Plugin) []*cobra.Command {
+	with := manage.IO{In: os.Stdin, Out: stdout, Err: stderr, Getenv: os.Getenv, Terminal: isTerminal(os.Stdin),
+		Screen: isTerminal(stdout), ConfigDir: os.UserConfigDir, CheckOffline: offlineCheck(builtIn), Now: time.Now}
+	if with.Terminal {
 		with.Password = func() ([]byte, error) { return term.ReadPassword(int(os.Stdin.Fd())) }
 	}
 	commands := manage.Commands(with)
@@ -31,6 +35,18 @@ func manageCommands(stdout, stderr io.Writer) []*cobra.Command {
 		}
 	}
 	return commands
+}
+
+// offlineCheck returns a function that checks a configuration against the program's own plugins.
+func offlineCheck(builtIn []connectors.Plugin) func(context.Context, map[string]string) (cluster.ConfigCheck, error) {
+	registry := sync.OnceValues(func() (*connectors.Registry, error) { return connectors.NewRegistry(builtIn) })
+	return func(ctx context.Context, config map[string]string) (cluster.ConfigCheck, error) {
+		r, err := registry()
+		if err != nil {
+			return cluster.ConfigCheck{}, err
+		}
+		return plugins.ReviewOffline(ctx, r, config), nil
+	}
 }
 
 // withExitCode attaches the exit code to the error of a managing command.

@@ -3,7 +3,6 @@ package cmd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -78,19 +77,9 @@ func runStandalone(ctx context.Context, j jobFlags, args []string, logs *telemet
 	if err != nil {
 		return endedWhileStarting(ctx, err)
 	}
-	if err := p.createFromFiles(ctx, args[1:]); err != nil {
+	if _, err := p.createFromFiles(ctx, args[1:]); err != nil {
 		_ = p.stop()
 		return &fatal{exitConnector, err}
 	}
 	return p.end(p.wait(ctx))
-}
-
-// createFromFiles creates or updates the connectors that files describe.
-func (p *process) createFromFiles(ctx context.Context, paths []string) error {
-	for _, path := range paths {
-		if err := p.createFromFile(ctx, path); err != nil {
-			return fmt.Errorf("creating the connector of %s: %w", path, err)
-		}
-	}
-	return nil
 }

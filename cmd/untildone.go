@@ -16,9 +16,9 @@ import (
 	"github.com/troupeio/troupe/actors/worker"
 	"github.com/troupeio/troupe/cluster/finish"
 	"github.com/troupeio/troupe/cluster/workerconfig"
+	"github.com/troupeio/troupe/cmd/internal/connectorfile"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/retry"
-	"github.com/troupeio/troupe/restapi"
 )
 
 // jobFlags have `troupe standalone` end with its connectors' work.
@@ -88,19 +88,20 @@ func runJob(ctx context.Context, j jobFlags, props map[string]string, files []st
 // createJob creates the connectors, unless one of them can't be done.
 func (p *process) createJob(ctx context.Context, files []string) error {
 	for _, path := range files {
-		f, err := readConnectorFile(path)
-		if err == nil {
-			err = p.canFinish(ctx, f)
+		list, err := readConnectors(path)
+		for i := 0; err == nil && i < len(list); i++ {
+			err = p.canFinish(ctx, list[i])
 		}
 		if err != nil {
 			return fmt.Errorf("creating the connector of %s: %w", path, err)
 		}
 	}
-	return p.createFromFiles(ctx, files)
+	_, err := p.createFromFiles(ctx, files)
+	return err
 }
 
 // canFinish refuses a source that never says that it has read everything.
-func (p *process) canFinish(ctx context.Context, f *restapi.ConnectorFile) error {
+func (p *process) canFinish(ctx context.Context, f *connectorfile.Connector) error {
 	config, _, err := p.plugins.Resolver.Resolve(ctx, f.Config)
 	if err != nil {
 		return err

@@ -8,8 +8,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/troupeio/troupe/connectors"
 )
 
 // text is a JSON scalar as its source text; objects and arrays are refused. null is
@@ -165,47 +163,6 @@ func besideConfig[V any](b []byte, known map[string]V) (names []string) {
 		}
 	}
 	return names
-}
-
-// ConnectorFile is a connector as a JSON file describes it.
-type ConnectorFile struct {
-	Name    string
-	Config  map[string]string
-	Initial *connectors.TargetState
-	Outside []string // members beside "config" that nothing reads
-	Slips   []string // what else in the file is hardly meant
-}
-
-// ReadConnector reads what POST /connectors takes, or a flat object of settings.
-func ReadConnector(b []byte) (*ConnectorFile, error) {
-	if !isCreateRequest(b) {
-		var s settings
-		if err := DecodeJSON(b, &s); err != nil {
-			return nil, err
-		}
-		config := s.given()
-		return &ConnectorFile{Name: config["name"], Config: config}, nil
-	}
-	var req struct {
-		Name    *text    `json:"name"`
-		Config  settings `json:"config"`
-		Initial *text    `json:"initial_state"`
-	}
-	if err := DecodeJSON(b, &req); err != nil {
-		return nil, err
-	}
-	f := &ConnectorFile{Config: req.Config.given()}
-	if req.Name != nil {
-		f.Name = string(*req.Name)
-	}
-	if _, ok := f.Config["name"]; !ok {
-		f.Config["name"] = f.Name
-	}
-	// GET /connectors/NAME answers with tasks and type too: such an answer is a fine file.
-	f.Outside = besideConfig(b, map[string]bool{"name": true, "config": true, "initial_state": true, "tasks": true, "type": true})
-	var err error
-	f.Initial, err = initialState(req.Initial)
-	return f, err
 }
 
 // given returns the settings that are not null.

@@ -2,94 +2,127 @@ package manage
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
-	"time"
-
-	"github.com/troupeio/troupe/internal/retry"
 )
 
-// stateOf asks for a connector's state as a whole, and why it is that.
-func (c *client) stateOf(ctx context.Context, name string) (state, cause string, tasks int, err error) {
-	k := &connector{}
-	if err = c.get(ctx, at(name)+"/status", &k.Status); err != nil {
-		return "", "", 0, err
-	}
-	return k.state(), k.cause(), len(k.Status.Tasks), nil
+// stateRequests has the route that requests each state, and the word that reports it.
+var stateRequests = map[string]struct{ route, done string }{
+	running: {"resume", "resumed"}, paused: {"pause", "paused"}, stopped: {"stop", "stopped"},
 }
 
-// poll is how often a command looks whether its effect is there.
-const poll = 200 * time.Millisecond
-
-// lateStatus is how long a failure may be that of before: the new status takes a moment.
-const lateStatus = 2 * time.Second
-
-// settle waits until a connector is in a state, or has failed, and says so.
-func (c *call) settle(ctx context.Context, name, done, want string) error {
-	if c.nowait {
-		fmt.Fprintf(c.Out, "%s  %s\n", name, done)
-		return nil
-	}
-	begun, told, moved := c.Now(), false, false
-	for {
-		state, cause, tasks, err := c.stateOf(ctx, name)
-		took := c.Now().Sub(begun)
-		moved = moved || state != "FAILED" || took > lateStatus
-		switch {
-		case err != nil && !isStatus(err, 404):
-			return err
-		case err == nil && state == want && (want != "RUNNING" || tasks > 0 || took > 3*time.Second):
-			fmt.Fprintf(c.Out, "%s  %s; %s after %s\n", name, done, state, took.Round(100*time.Millisecond))
-			return nil
-		case err == nil && state == "FAILED" && moved:
-			fmt.Fprintf(c.Out, "%s  %s; FAILED after %s: %s\n", name, done, took.Round(100*time.Millisecond), short(cause, 120))
-			return trouble
-		case took >= c.wait:
-			fmt.Fprintf(c.Out, "%s  %s; still %s after %s %s\n", name, done, state, took.Round(time.Second), short(cause, 120))
-			return trouble
-		}
-		if took > time.Second && !told && c.Terminal {
-			told = true
-			fmt.Fprintf(c.Err, "%s  %s, waiting until it is %s\n", name, done, want)
-		}
-		if !retry.Sleep(ctx, poll) {
-			return ctx.Err()
-		}
-	}
+func (c *client) requestState(ctx context.Context, name, state string) error {
+	return c.do(ctx, http.MethodPut, at(name)+"/"+stateRequests[state].route, nil, nil)
 }
 
-// each does something to each connector that the arguments name; what is wrong with one does not
-// keep the others from it.
-func (c *call) each(ctx context.Context, f func(name string) error) error {
-	names, err := c.names(ctx, c.args)
+func (c *client) requestConfig(ctx context.Context, name string, config map[string]string) error {
+	return c.do(ctx, http.MethodPut, at(name)+"/config", withName(config, name), nil)
+}
+
+func withName(config map[string]string, name string) map[string]string {
+	out := make(map[string]string, len(config)+1)
+	maps.Copy(out, config)
+	out["name"] = name
+	return out
+}
+
+// beginCreate creates a connector in a state.
+func beginCreate(ctx context.Context, c *call, name string, config map[string]string,
+	state, done string) (*operation, error) {
+	body := object{"name": name, "config": withName(config, name)}
+	if state != running { // Kafka Connect before 3.7 refuses the member
+		body["initial_state"] = state
+	}
+	op := &operation{name: name, done: done, want: state, reconfigures: true}
+	return op, op.begin(ctx, c, func() error { return c.do(ctx, http.MethodPost, "/connectors", body, nil) })
+}
+
+// beginConfig replaces the configuration of a connector.
+func beginConfig(ctx context.Context, c *call, name string, config map[string]string, done string) (*operation, error) {
+	op := &operation{name: name, done: done, reconfigures: true}
+	return op, op.begin(ctx, c, func() error { return c.requestConfig(ctx, name, config) })
+}
+
+// beginState resumes, pauses or stops a connector.
+func beginState(ctx context.Context, c *call, name, state, done string) (*operation, error) {
+	op := &operation{name: name, done: done, want: state}
+	return op, op.begin(ctx, c, func() error { return c.requestState(ctx, name, state) })
+}
+
+// create creates a connector in a state, waits for that state, and prints the outcome.
+func (c *call) create(ctx context.Context, name string, config map[string]string, state, done string) error {
+	op, err := beginCreate(ctx, c, name, config, state, done)
 	if err != nil {
 		return err
 	}
-	var worst error
-	for _, name := range names {
-		if err := f(name); err != nil {
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-			if !errors.Is(err, trouble) {
-				fmt.Fprintf(c.Err, "%s  %v\n", name, err)
-			}
-			worst = trouble
-		}
-	}
-	return worst
+	return await(ctx, c, op)
 }
 
-func target(verb, want, done string) func(context.Context, *call) error {
+// putConfig replaces a configuration, waits for the statuses of the new one, and prints the outcome.
+func (c *call) putConfig(ctx context.Context, name string, config map[string]string, done string) error {
+	op, err := beginConfig(ctx, c, name, config, done)
+	if err != nil {
+		return err
+	}
+	return await(ctx, c, op)
+}
+
+// setState resumes, pauses or stops a connector, waits for the state, and prints the outcome.
+func (c *call) setState(ctx context.Context, name, state, done string) error {
+	op, err := beginState(ctx, c, name, state, done)
+	if err != nil {
+		return err
+	}
+	return await(ctx, c, op)
+}
+
+// report prints the error of one connector and returns trouble in its place, so that a command can continue with
+// the next connector.
+func (c *call) report(ctx context.Context, name string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case !errors.Is(err, trouble):
+		fmt.Fprintf(c.Err, "%s  %s\n", name, c.filter.line(err.Error()))
+	}
+	return trouble
+}
+
+// changeEach begins an operation for each connector that the patterns match, and then waits for all of them. An
+// error of one connector does not affect the others. begin may return no operation.
+func changeEach(ctx context.Context, c *call, patterns []string, begin func(name string) (*operation, error)) error {
+	names, err := c.names(ctx, patterns)
+	if err != nil {
+		return err
+	}
+	var started []*operation
+	var worst error
+	for _, name := range names {
+		op, err := begin(name)
+		if err != nil {
+			worst = c.report(ctx, name, err)
+		} else if op != nil {
+			started = append(started, op)
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return cmp.Or(await(ctx, c, started...), worst)
+}
+
+// changeState returns the command that requests a state.
+func changeState(state string) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
-		return c.each(ctx, func(name string) error {
-			if err := c.do(ctx, http.MethodPut, at(name)+"/"+verb, nil, nil); err != nil {
-				return err
-			}
-			return c.settle(ctx, name, done, want)
+		return changeEach(ctx, c, c.args, func(name string) (*operation, error) {
+			return beginState(ctx, c, name, state, stateRequests[state].done)
 		})
 	}
 }
@@ -98,43 +131,47 @@ func restart(ctx context.Context, c *call) error {
 	if len(c.args) == 0 && !c.failed {
 		return wrong("troupe restart takes names, or --failed for all that have failed")
 	}
-	any := false
-	err := c.each(ctx, func(name string) error {
+	query, selects := "?includeTasks=true", func(string) bool { return true }
+	if c.failed {
+		query += "&onlyFailed=true"
+		selects = func(state string) bool { return state == failed }
+	}
+	found := false
+	err := changeEach(ctx, c, c.args, func(name string) (*operation, error) {
 		if c.failed {
-			if state, _, _, err := c.stateOf(ctx, name); err != nil || state != "FAILED" {
-				return nil //nolint:nilerr // it is not one that has failed
+			status, err := c.rollout(ctx, name)
+			if k := (connector{Status: status}); err != nil || k.state() != failed {
+				return nil, err
 			}
 		}
-		any = true
-		q := "?includeTasks=true"
-		if c.failed {
-			q += "&onlyFailed=true"
-		}
-		if err := c.do(ctx, http.MethodPost, at(name)+"/restart"+q, nil, nil); err != nil {
-			return err
-		}
-		return c.settle(ctx, name, "restarted", "RUNNING")
+		found = true
+		op := &operation{name: name, done: "restarted", restarts: selects}
+		return op, op.begin(ctx, c, func() error { return c.do(ctx, http.MethodPost, at(name)+"/restart"+query, nil, nil) })
 	})
-	if err == nil && !any {
+	if err == nil && !found {
 		fmt.Fprintln(c.Out, "Nothing has failed.")
 	}
 	return err
 }
 
 func remove(ctx context.Context, c *call) error {
-	return c.each(ctx, func(name string) error {
-		if ok, err := c.sure("%s: delete it? Its offsets stay.", name); err != nil || !ok {
-			return err
-		}
-		if err := c.do(ctx, http.MethodDelete, at(name), nil, nil); err != nil {
-			return err
-		}
-		fmt.Fprintf(c.Out, "%s  deleted\n", name)
-		return nil
+	return changeEach(ctx, c, c.args, func(name string) (*operation, error) {
+		return nil, deleteConnector(ctx, c, name)
 	})
 }
 
-// sure asks a person; scripts are taken at their word.
+func deleteConnector(ctx context.Context, c *call, name string) error {
+	if ok, err := c.sure("%s: delete it? Its offsets stay.", name); err != nil || !ok {
+		return err
+	}
+	if err := c.do(ctx, http.MethodDelete, at(name), nil, nil); err != nil {
+		return err
+	}
+	fmt.Fprintf(c.Out, "%s  deleted\n", name)
+	return nil
+}
+
+// sure asks for confirmation if standard input is a terminal.
 func (c *call) sure(format string, args ...any) (bool, error) {
 	if c.yes || !c.Terminal {
 		return true, nil
@@ -142,7 +179,7 @@ func (c *call) sure(format string, args ...any) (bool, error) {
 	fmt.Fprintf(c.Err, format+" [y/N] ", args...)
 	line, err := bufio.NewReader(c.In).ReadString('\n')
 	if err != nil && line == "" {
-		return false, wrong("nobody has answered")
+		return false, wrong("there was no confirmation; --yes skips the question")
 	}
 	line = strings.ToLower(strings.TrimSpace(line))
 	return line == "y" || line == "yes", nil

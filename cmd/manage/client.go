@@ -2,6 +2,7 @@ package manage
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,84 +11,30 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"path"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/troupeio/troupe/internal/namepattern"
 	"github.com/troupeio/troupe/restapi"
 )
 
-// client speaks to the first node that answers.
+// client sends requests to the first node that responds.
 type client struct {
-	bases          []string
-	user, password string
-	http           *http.Client
+	bases []string
+	login login
+	http  *http.Client
 }
 
-const defaultURL = "http://127.0.0.1:8083"
-
-// connect finds out where the nodes are: from --to, TROUPE_URL, the chosen context, or this
-// machine.
-func (io *IO) connect(to, chosen string) (*client, error) {
-	c := &client{http: &http.Client{Timeout: 95 * time.Second}, user: io.Getenv("TROUPE_USER"), password: io.Getenv("TROUPE_PASSWORD")}
-	if to == "" && chosen == "" {
-		to = io.Getenv("TROUPE_URL")
-	}
-	if to == "" {
-		k, err := io.known()
-		if err != nil {
-			return nil, err
-		}
-		if chosen == "" {
-			chosen = k.Current
-		}
-		if chosen != "" {
-			x, ok := k.Contexts[chosen]
-			if !ok {
-				return nil, wrong("there is no context %q; troupe context lists them", chosen)
-			}
-			c.bases = x.URLs
-			if c.user == "" {
-				c.user, c.password = x.User, x.Password
-			}
-			return c, nil
-		}
-		to = defaultURL
-	}
-	for base := range strings.SplitSeq(to, ",") {
-		base, err := cleanURL(base)
-		if err != nil {
-			return nil, err
-		}
-		c.bases = append(c.bases, base)
-	}
-	return c, nil
-}
-
-// cleanURL takes an address with or without http:// in front.
-func cleanURL(s string) (string, error) {
-	s = strings.TrimRight(strings.TrimSpace(s), "/")
-	if !strings.Contains(s, "://") {
-		s = "http://" + s
-	}
-	u, err := url.Parse(s)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return "", wrong("%q is no address of a node; http://host:8083 is one", s)
-	}
-	return s, nil
-}
-
-// answerError is an answer that says no.
-type answerError struct {
+// responseError is a response with an error status.
+type responseError struct {
 	status  int
 	message string
 }
 
-func (e *answerError) Error() string { return e.message }
+func (e *responseError) Error() string { return e.message }
 
 func isStatus(err error, status int) bool {
-	var a *answerError
+	var a *responseError
 	return errors.As(err, &a) && a.status == status
 }
 
@@ -110,9 +57,7 @@ func (c *client) do(ctx context.Context, method, path string, body, out any) err
 		if body != nil {
 			req.Header.Set("Content-Type", "application/json")
 		}
-		if c.user != "" {
-			req.SetBasicAuth(c.user, c.password)
-		}
+		c.login.addTo(req)
 		resp, err := c.http.Do(req)
 		if err != nil {
 			var dial *net.OpError
@@ -128,12 +73,13 @@ func (c *client) do(ctx context.Context, method, path string, body, out any) err
 		if i > 0 { // it is asked first from now on
 			c.bases = append([]string{base}, slices.DeleteFunc(slices.Clone(c.bases), func(b string) bool { return b == base })...)
 		}
-		return read(resp, out)
+		return c.read(resp, out)
 	}
-	return wrong("no node answers: %s. Name one with --to or TROUPE_URL", strings.Join(failed, "; "))
+	causes := strings.Join(failed, "; ")
+	return wrong("no node responds: %s. %s", causes, connectionAdvice(causes))
 }
 
-func read(resp *http.Response, out any) error {
+func (c *client) read(resp *http.Response, out any) error {
 	defer func() { _ = resp.Body.Close() }()
 	b, err := io.ReadAll(resp.Body)
 	if err != nil {
@@ -144,10 +90,15 @@ func read(resp *http.Response, out any) error {
 		if json.Unmarshal(b, &e) != nil || e.Message == "" {
 			e.Message = strings.TrimSpace(string(b))
 		}
-		if resp.StatusCode == http.StatusUnauthorized {
-			e.Message = "the node wants a user and a password: set TROUPE_USER and TROUPE_PASSWORD, or use troupe context add --user"
+		switch {
+		case resp.StatusCode == http.StatusUnauthorized:
+			e.Message = c.login.refusal()
+		case resp.StatusCode == http.StatusForbidden:
+			e.Message = "permission denied: " + cmp.Or(e.Message, "the node refused "+resp.Request.URL.Path)
+		case strings.Contains(e.Message, "HTTP request to an HTTPS server"):
+			e.Message = "the node uses TLS: write https:// in its address"
 		}
-		return &answerError{resp.StatusCode, e.Message}
+		return &responseError{resp.StatusCode, e.Message}
 	}
 	if out == nil || len(b) == 0 {
 		return nil
@@ -180,11 +131,12 @@ func (c *client) names(ctx context.Context, patterns []string) ([]string, error)
 			out = append(out, p)
 			continue
 		}
+		if err := namepattern.Check(p); err != nil {
+			return nil, err
+		}
 		n := len(out)
 		for _, name := range all {
-			if ok, err := path.Match(p, name); err != nil {
-				return nil, wrong("%q is no pattern: %v", p, err)
-			} else if ok {
+			if namepattern.Match(p, name) {
 				out = append(out, name)
 			}
 		}

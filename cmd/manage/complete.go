@@ -27,7 +27,12 @@ _troupe() {
   words_found=("${(@f)$(troupe __complete "${(@)words[2,CURRENT]}" 2>/dev/null)}")
   if [[ -n "$words_found" ]]; then compadd -- $words_found; else _files; fi
 }
-compdef _troupe troupe
+if [[ $funcstack[1] == _troupe ]]; then
+  _troupe "$@"
+else
+  (( $+functions[compdef] )) || { autoload -Uz compinit && compinit -i }
+  compdef _troupe troupe
+fi
 `,
 	"fish": `complete -c troupe -a '(troupe __complete (commandline -opc)[2..-1] (commandline -ct) 2>/dev/null)'
 `,
@@ -57,7 +62,7 @@ func (cmd *command) addCompletion(built *cobra.Command, c *call) {
 			var err error
 			c.args = args
 			if !local {
-				c.client, err = c.connect(c.to, c.context)
+				c.client, err = c.connect(&c.connection)
 			}
 			if err == nil {
 				found, err = complete(ctx, c)

@@ -23,9 +23,9 @@ type knownClusters struct {
 }
 
 type knownCluster struct {
-	URLs     []string `json:"urls"`
-	User     string   `json:"user,omitempty"`
-	Password string   `json:"password,omitempty"`
+	URLs []string `json:"urls"`
+	login
+	tlsFiles
 }
 
 func (io *IO) contextFile() (string, error) {
@@ -90,9 +90,9 @@ func contexts(ctx context.Context, c *call) error {
 			t.add(mark, name, k.Contexts[name].User, strings.Join(k.Contexts[name].URLs, " "))
 			t.names = append(t.names, name)
 		}
-		if c.output == "json" || c.output == "yaml" { // passwords are nobody's business
+		if c.output == "json" || c.output == "yaml" {
 			for name, x := range k.Contexts {
-				x.Password = ""
+				x.Password, x.Token = "", ""
 				k.Contexts[name] = x
 			}
 		}
@@ -133,15 +133,25 @@ func (c *call) askPassword() (string, error) {
 
 // addContext asks the cluster who it is before it is kept.
 func (c *call) addContext(ctx context.Context, k *knownClusters, name string, urls []string) error {
-	x := knownCluster{User: c.user}
-	for _, u := range urls {
-		u, err := cleanURL(u)
-		if err != nil {
+	var x knownCluster
+	var err error
+	x.login, x.tlsFiles = c.connection.given(c.Getenv)
+	if x.URLs, err = cleanURLs(urls, x.tlsFiles); err != nil {
+		return err
+	}
+	for _, file := range []*string{&x.CACert, &x.Cert, &x.Key} {
+		if *file == "" {
+			continue
+		}
+		if *file, err = filepath.Abs(*file); err != nil {
 			return err
 		}
-		x.URLs = append(x.URLs, u)
 	}
-	if x.User != "" {
+	if c.newUser != "" {
+		if c.connection.token != "" {
+			return wrong("a context has either --user or --token")
+		}
+		x.login = login{User: c.newUser}
 		if x.Password = c.Getenv("TROUPE_PASSWORD"); x.Password == "" {
 			line, err := c.askPassword()
 			if err != nil && line == "" {
@@ -150,11 +160,10 @@ func (c *call) addContext(ctx context.Context, k *knownClusters, name string, ur
 			x.Password = line
 		}
 	}
-	cl, err := c.connect(strings.Join(x.URLs, ","), "")
+	cl, err := newClient(x)
 	if err != nil {
 		return err
 	}
-	cl.user, cl.password = x.User, x.Password
 	var server restapi.ServerInfo
 	if err := cl.get(ctx, "/", &server); err != nil {
 		return err

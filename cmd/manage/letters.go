@@ -55,7 +55,8 @@ func letters(ctx context.Context, c *call) error {
 		if l.Value != nil {
 			value = *l.Value
 		}
-		t.add(l.ID, fmt.Sprint(l.Tries), when, orDash(l.Stage), orDash(printable(short(l.Message, 80))), printable(short(value, 60)))
+		t.add(l.ID, fmt.Sprint(l.Tries), when, orDash(l.Stage), orDash(c.filter.brief(l.Message, 80)),
+			c.filter.brief(value, 60))
 		t.names = append(t.names, l.ID)
 	}
 	return c.print(t)

@@ -26,7 +26,11 @@ func logs(ctx context.Context, c *call) error {
 	}
 	nodes := make(map[string]*client) // by name
 	for _, n := range v.Nodes {
-		nodes[n.ID] = &client{bases: []string{strings.TrimRight(n.URL, "/")}, user: c.user, password: c.password, http: c.http}
+		node := &client{bases: []string{strings.TrimRight(n.URL, "/")}, login: c.login, http: c.http}
+		if n.ID == v.Node { // its advertised address may be unreachable from here
+			node.bases = append(node.bases, c.bases[0])
+		}
+		nodes[n.ID] = node
 	}
 	if len(nodes) == 0 {
 		nodes[""] = c.client
@@ -38,7 +42,7 @@ func logs(ctx context.Context, c *call) error {
 	for {
 		lines, silent := c.gather(ctx, nodes, after, connector)
 		if len(silent) == len(nodes) {
-			return wrong("no node tells its log: %s", strings.Join(silent, "; "))
+			return wrong("no node returned its log: %s", strings.Join(silent, "; "))
 		}
 		if !c.follow {
 			for _, s := range silent {
@@ -104,5 +108,5 @@ func (c *call) write(l *telemetry.LogLine) {
 	if l.Trace != "" {
 		line += "  trace=" + l.Trace
 	}
-	fmt.Fprintln(c.Out, line)
+	fmt.Fprintln(c.Out, strings.ReplaceAll(line, "\n", "\n    ")) // indented, no line can pass for another entry
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/troupeio/troupe/restapi"
+	"github.com/troupeio/troupe/cluster"
 )
 
 // IO is what the commands work with.
@@ -21,15 +21,17 @@ type IO struct {
 	In       io.Reader
 	Out, Err io.Writer
 	Getenv   func(string) string
-	// Terminal says that a person sits in front of it: then questions are asked.
+	// Terminal reports whether In is a terminal. Only then do commands ask for confirmation.
 	Terminal bool
+	// Screen reports whether Out is a terminal. Only then do commands shorten causes and clear the screen.
+	Screen bool
 	// Password reads one that is typed; nil: it is the next line of In.
 	Password func() ([]byte, error)
 	// ConfigDir is where contexts are kept.
 	ConfigDir func() (string, error)
-	// Connector reads a connector's file that is no YAML.
-	Connector func(path string) (*restapi.ConnectorFile, error)
-	Now       func() time.Time
+	// CheckOffline checks a configuration without a worker.
+	CheckOffline func(ctx context.Context, config map[string]string) (cluster.ConfigCheck, error)
+	Now          func() time.Time
 }
 
 // Exit codes. What is wrong with connectors is told apart from what is wrong with the command.
@@ -59,6 +61,7 @@ type command struct {
 	run              func(context.Context, *call) error
 	complete         completer // nil: the arguments are files
 	local            bool      // the command needs no node
+	showsErrors      bool      // the command prints errors of plugins, which may quote the secrets of any connector
 }
 
 // call is one use of a command.
@@ -68,13 +71,19 @@ type call struct {
 	args   []string
 	output string // table, json, yaml, name
 
-	to, context string // the nodes to connect to
+	// Out and Err of IO pass through filter. raw is standard output without it.
+	filter *filter
+	raw    io.Writer
+
+	connection connection
 
 	wait, last, sleep                          time.Duration
 	count                                      int
 	failed, follow, yes, undo, cluster, nowait bool
 	replayed, replay                           bool
-	user, level                                string
+	recursive, offline, strict                 bool
+	newUser, level                             string
+	prune, unset                               []string
 }
 
 // outputFormats are the values of --output.
@@ -84,9 +93,15 @@ var outputFormats = []string{"table", "json", "yaml", "name"}
 func Commands(with IO) []*cobra.Command {
 	var out []*cobra.Command
 	for _, cmd := range commands() {
-		out = append(out, cmd.build(&call{IO: with}))
+		out = append(out, cmd.build(newCall(with)))
 	}
 	return out
+}
+
+func newCall(with IO) *call {
+	c := &call{IO: with, filter: &filter{}, raw: with.Out}
+	c.Out, c.Err = filteredWriter{c.filter, with.Out}, filteredWriter{c.filter, with.Err}
+	return c
 }
 
 // build returns a cobra command that parses its flags into c.
@@ -96,12 +111,11 @@ func (cmd *command) build(c *call) *cobra.Command {
 		Short: cmd.help,
 		RunE: func(built *cobra.Command, args []string) error {
 			c.args = args
-			return cmd.execute(built.Context(), c)
+			return c.filter.error(cmd.execute(built.Context(), c))
 		},
 	}
 	fs := built.Flags()
-	fs.StringVar(&c.to, "to", "", "`URL` of a node, or several separated by commas")
-	fs.StringVar(&c.context, "context", "", "`NAME` of a cluster that troupe context has saved")
+	c.connection.addFlags(fs)
 	fs.StringVarP(&c.output, "output", "o", "table", "`FORMAT` of the output: table, json, yaml or name")
 	if cmd.flags != nil {
 		cmd.flags(fs, c)
@@ -117,8 +131,13 @@ func (cmd *command) execute(ctx context.Context, c *call) (err error) {
 	case !slices.Contains(outputFormats, c.output):
 		return wrong("-o is %q; table, json, yaml and name are known", c.output)
 	}
-	if !cmd.local {
-		if c.client, err = c.connect(c.to, c.context); err != nil {
+	if !cmd.local && !c.offline {
+		if c.client, err = c.connect(&c.connection); err != nil {
+			return err
+		}
+	}
+	if cmd.showsErrors {
+		if err := learnStoredSecrets(ctx, c); err != nil {
 			return err
 		}
 	}

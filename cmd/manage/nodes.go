@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -13,6 +14,35 @@ import (
 	"github.com/troupeio/troupe/internal/retry"
 	"github.com/troupeio/troupe/restapi"
 )
+
+// view returns the cluster without its units. The view of a standalone worker is empty.
+func (c *client) view(ctx context.Context) (*restapi.ClusterView, error) {
+	v := &restapi.ClusterView{}
+	err := c.get(ctx, "/cluster?units=false", v)
+	if isStatus(err, 404) {
+		return v, nil
+	}
+	slices.SortFunc(v.Nodes, func(a, b restapi.NodeView) int { return cmp.Compare(a.ID, b.ID) })
+	return v, err
+}
+
+// leader returns the ID of the leader, or "" if there is none.
+func leader(v *restapi.ClusterView) string {
+	if v.Leader == nil {
+		return ""
+	}
+	return *v.Leader
+}
+
+func describe(v *restapi.ClusterView) string {
+	switch {
+	case len(v.Nodes) == 0:
+		return "one worker"
+	case leader(v) == "":
+		return fmt.Sprintf("group %s, %s, no leader yet", v.Group, many(len(v.Nodes), "node"))
+	}
+	return fmt.Sprintf("group %s, %s, %s leads", v.Group, many(len(v.Nodes), "node"), leader(v))
+}
 
 func nodes(ctx context.Context, c *call) error {
 	v, err := c.view(ctx)
@@ -36,7 +66,21 @@ func nodes(ctx context.Context, c *call) error {
 		t.add(name, n.State, fmt.Sprint(n.Connectors), fmt.Sprint(n.Tasks), n.Version, strings.Join(labels, " "), n.URL)
 		t.names = append(t.names, n.ID)
 	}
-	return c.print(t)
+	err = c.print(t)
+	if c.output == "table" {
+		printClusterProblems(c, v)
+	}
+	return err
+}
+
+// printClusterProblems names a standstill, and the pairs of nodes that can't reach each other.
+func printClusterProblems(c *call, v *restapi.ClusterView) {
+	if v.Standstill != nil {
+		fmt.Fprintf(c.Out, "Standstill: %s.\n", v.Standstill)
+	}
+	for _, link := range v.BrokenLinks {
+		fmt.Fprintf(c.Out, "Unreachable: %s.\n", c.filter.line(link.String()))
+	}
 }
 
 // drain moves a node's work away, and says what has to stay.

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/troupeio/troupe/internal/redact"
 	"github.com/troupeio/troupe/restapi"
 )
 
@@ -30,6 +31,9 @@ func (c *call) setPositions(ctx context.Context, name string, wishes []string) e
 	var body restapi.Offsets
 	changes := false
 	for _, wish := range wishes {
+		if redact.IsMasked(wish) {
+			return wrong("replace %s with the real value: troupe offsets hides secrets", redact.Hidden)
+		}
 		p, err := readPosition(wish)
 		if err != nil {
 			return wrong("%q is not of the form PARTITION=OFFSET, both as troupe offsets %s shows them: %v", wish, name, err)

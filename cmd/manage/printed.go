@@ -46,7 +46,7 @@ func printedConnector(k *connector) object {
 		return out
 	}
 	placement := func(r cluster.TaskReport) object { return object{"id": r.Task, "node": r.Node} }
-	return object{
+	out := object{
 		"status": object{
 			"connector": instance(k.Status.Connector),
 			"tasks":     printedList(k.Status.Tasks, task),
@@ -59,6 +59,10 @@ func printedConnector(k *connector) object {
 			"tasks":              printedList(k.Metrics.Tasks, placement),
 		},
 	}
+	if e := k.Health; e != nil {
+		out["health"] = object{"health": e.Health, "healthy": e.Healthy, "cause": e.Cause, "summary": e.Summary}
+	}
+	return out
 }
 
 func printedPlugin(p cluster.PluginInfo) object {

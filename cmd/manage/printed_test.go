@@ -34,7 +34,8 @@ func TestPrintedMembers(t *testing.T) {
 	for command, want := range map[string]string{
 		"nodes": nodes,
 		"status": `{"cluster":{"group":"g","leader":"","nodes":` + nodes + `},` +
-			`"connectors":1,"failures":[],"task_states":{"PAUSED":1},"tasks":1,"waiting_tasks":0}`,
+			`"connectors":1,"failures":[],"task_states":{"PAUSED":1},"tasks":1,"waiting_tasks":0,` +
+			`"unhealthy":[],"unreachable_nodes":[]}`,
 		"ls": `{"a":{"info":{"config":null},"metrics":{"lag_records":null,"records_per_second":0,"tasks":[]},` +
 			`"status":{"connector":{"state":"RUNNING","trace":"","worker_id":"w"},` +
 			`"tasks":[{"id":0,"state":"PAUSED","trace":"","worker_id":""}],"type":"sink"}}}`,

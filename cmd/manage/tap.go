@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/spf13/pflag"
 
@@ -61,7 +60,7 @@ func (c *call) printSample(s *pipeline.Sample) error {
 	if c.output == "yaml" {
 		fmt.Fprintln(c.Out, "---")
 	}
-	t := &table{head: []string{"  STAGE", "TOPIC", "KEY", "VALUE"}, values: s, names: []string{printable(s.Record)}}
+	t := &table{head: []string{"  STAGE", "TOPIC", "KEY", "VALUE"}, values: s, names: []string{c.filter.line(s.Record)}}
 	if c.output == "table" {
 		fmt.Fprintf(c.Out, "%s  task %d  %s\n", c.clock(s.At), s.Task, t.names[0])
 	}
@@ -74,17 +73,7 @@ func (c *call) printSample(s *pipeline.Sample) error {
 		case st.Headers != "":
 			value += "  headers " + st.Headers
 		}
-		t.add("  "+printable(st.Stage), printable(st.Topic), short(printable(st.Key), 40), printable(value))
+		t.add("  "+st.Stage, st.Topic, short(c.filter.line(st.Key), 40), value)
 	}
 	return c.print(t)
-}
-
-// printable keeps what a record says from steering the terminal.
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return unicode.ReplacementChar
-		}
-		return r
-	}, s)
 }

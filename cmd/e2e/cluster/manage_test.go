@@ -92,6 +92,11 @@ value.converter: org.apache.kafka.connect.storage.StringConverter
 	write("lines.yaml", "name: TOPIC-source\nconnector.class: FileStreamSource\nfile: DIR/in\ntopic: TOPIC\nbatch.size: 100\n")
 	run(2, `~ TOPIC-source\n    batch.size  \(none\) -> 100\n`, "diff", files)
 	run(0, `TOPIC-source  changed; RUNNING after`, "apply", filepath.Join(files, "lines.yaml"))
+	// Whichever node responds, it judges the tasks of the new configuration.
+	for _, n := range c.Nodes {
+		run(2, `changed; FAILED after .*no/`+n.ID, "set", "TOPIC-broken", "file="+dir+"/no/"+n.ID, "--to", n.URL)
+		run(0, `changed; RUNNING after`, "set", "TOPIC-broken", "file="+dir+"/fixed", "--to", n.URL)
+	}
 	run(0, `changed +batch.size from 127.0.0.1`, "events", "TOPIC-source")
 
 	// The sink writes all again.

@@ -1,0 +1,161 @@
+package manage
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/troupeio/troupe/cluster"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/redact"
+)
+
+func why(ctx context.Context, c *call) error {
+	names, err := c.names(ctx, c.args)
+	if err != nil {
+		return err
+	}
+	var found []*cluster.Explanation
+	var outcome error
+	for _, name := range names {
+		e, err := c.explain(ctx, name)
+		if err != nil {
+			return err
+		}
+		if found = append(found, e); e.State == failed || c.strict && !e.Healthy {
+			outcome = trouble
+		}
+	}
+	switch c.output {
+	case "json", "yaml":
+		if err := c.encode(found); err != nil {
+			return err
+		}
+	case "name":
+		for _, e := range found {
+			if e.State != running || !e.Healthy {
+				fmt.Fprintln(c.Out, e.Name)
+			}
+		}
+	default:
+		for i, e := range found {
+			if i > 0 {
+				fmt.Fprintln(c.Out)
+			}
+			printExplanation(c, e)
+		}
+		if v, err := c.view(ctx); err == nil { // the diagnosis is complete without it
+			printClusterProblems(c, v)
+		}
+	}
+	return outcome
+}
+
+func printExplanation(c *call, e *cluster.Explanation) {
+	line := fmt.Sprintf("%s is %s.", e.Name, e.Health)
+	if len(e.Reasons) == 0 {
+		line += " " + e.Summary
+	}
+	fmt.Fprintln(c.Out, c.filter.line(strings.TrimSpace(line)))
+	for i := range e.Reasons {
+		printReason(c, e.Name, &e.Reasons[i])
+	}
+	for _, w := range e.Warnings {
+		fmt.Fprintf(c.Out, "  Warning: %s\n", c.filter.line(w.Message))
+	}
+	if len(e.Silent) > 0 {
+		fmt.Fprintf(c.Out, "  These nodes did not report their tasks: %s\n", strings.Join(e.Silent, ", "))
+	}
+}
+
+func printReason(c *call, name string, r *cluster.Reason) {
+	who := "The connector"
+	if r.Task != nil {
+		who = fmt.Sprintf("Task %d", *r.Task)
+	}
+	if r.Worker != "" {
+		who += " on " + r.Worker
+	}
+	if r.Since != nil {
+		who += ", since " + c.clock(*r.Since)
+	}
+	fmt.Fprintf(c.Out, "  %s: %s\n", who, c.filter.line(r.What))
+	detail := func(label, text string) {
+		if text != "" {
+			fmt.Fprintf(c.Out, "    %-8s %s\n", label, c.filter.line(text))
+		}
+	}
+	if f := r.Of; f != nil {
+		if f.Stage != "" {
+			detail("stage", fmt.Sprintf("%s (%s)", f.Stage, f.Class))
+		}
+		detail("setting", f.Setting)
+		detail("record", f.Record)
+		detail("value", f.Sample)
+	}
+	if r.NextAt != nil {
+		detail("next", "retry at "+c.clock(*r.NextAt))
+	} else {
+		detail("next", r.Next)
+	}
+	if len(r.Cures) == 0 {
+		detail("do", r.Do)
+	}
+	label := "do"
+	for _, cure := range r.Cures {
+		detail(label, cure.Text)
+		label = "or"
+		if command := cureCommand(name, cure); command != "" {
+			// Its values are already masked. The filter would also hide the placeholder in password=VALUE.
+			fmt.Fprintf(c.raw, "             %s\n", redact.Printable(command))
+		}
+	}
+}
+
+// cureCommand returns the command line that carries out a cure, or "" if there is none.
+func cureCommand(name string, cure advice.Cure) string {
+	var rest []string
+	verb := string(cure.Action)
+	switch cure.Action {
+	case advice.ActionSet, advice.ActionEdit:
+		verb = "set"
+		for _, key := range slices.Sorted(maps.Keys(cure.Settings)) {
+			rest = append(rest, key+"="+redact.Value(key, cure.Settings[key], false))
+		}
+		for _, key := range cure.Edit {
+			rest = append(rest, key+"=VALUE")
+		}
+		for _, key := range cure.Unset {
+			rest = append(rest, "--unset", key)
+		}
+		if rest == nil {
+			return ""
+		}
+	case advice.ActionReplay:
+		verb, rest = "dlq", []string{"--replay"}
+	case advice.ActionNodes:
+		return "troupe nodes"
+	case advice.ActionRestart, advice.ActionResume, advice.ActionTap, advice.ActionLogs:
+	default:
+		return ""
+	}
+	words := []string{"troupe", verb}
+	if strings.HasPrefix(name, "-") {
+		words = append(words, "--")
+	}
+	for _, word := range append([]string{name}, rest...) {
+		words = append(words, shellQuote(word))
+	}
+	return strings.Join(words, " ")
+}
+
+// shellQuote quotes a word for a POSIX shell if it needs quotes.
+func shellQuote(word string) string {
+	if regexp.MustCompile(`^[\w./-][\w@%+=:,./-]*$`).MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
