@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/spf13/pflag"
@@ -36,6 +37,7 @@ func (d *devFlags) define(fs *pflag.FlagSet) {
 	fs.StringVar(&d.rest, "rest", defaultREST, "`HOST:PORT` of the REST API; only the default moves to a free port")
 	fs.StringVar(&d.plugins, "plugins", "", "load Java plugins from `PATH`, in the format of plugin.path")
 	fs.StringVar(&d.Registry, "registry", devregistry.DefaultAddr, "`HOST:PORT` of the schema registry, or a free port")
+	fs.StringSliceVar((*[]string)(&d.Hosts), "allow-host", nil, "also serve HTTP requests for the host `NAME`")
 	fs.BoolVar(&d.Ephemeral, "ephemeral", false, "use a new directory and remove it at the end")
 }
 
@@ -46,6 +48,10 @@ func runDev(ctx context.Context, d devFlags, files []string, logs *telemetry.Log
 		// A line for each request would drown the rest of what the terminal shows.
 		logs.Set(telemetry.LogREST+".requests", "WARN")
 	}
+	if err := d.Hosts.Validate(); err != nil {
+		return &fatal{exitUsage, fmt.Errorf("--allow-host: %w", err)}
+	}
+	d.Hosts = append(d.Hosts, "host.docker.internal", "host.containers.internal") // this machine, seen from a container
 	asked := d.rest
 	if d.rest, err = restAddr(asked, asked == defaultREST); err != nil {
 		return err
@@ -56,6 +62,7 @@ func runDev(ctx context.Context, d devFlags, files []string, logs *telemetry.Log
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
 	props := dev.Properties(s.Broker.Addr(), d.rest)
+	props[workerconfig.AllowedHosts] = strings.Join(d.Hosts, ",")
 	if d.plugins != "" {
 		props["plugin.path"] = d.plugins
 	}

@@ -60,6 +60,10 @@ func Configure(s *workerconfig.Settings, kafkaOpts string, log *slog.Logger) (o 
 			wrong.Add("admin.listeners.https.*", fmt.Errorf("preparing TLS for the admin listeners: %w", err))
 		}
 	}
+	o.AllowedHosts, err = allowedHosts(s, o.Listeners)
+	wrong.Add(workerconfig.AllowedHosts, err)
+	o.TrustedProxies, err = parseProxies(v.List(workerconfig.TrustedProxies))
+	wrong.Add(workerconfig.TrustedProxies, err)
 	o.Headers, err = ParseHeaderRules(v.String("response.http.headers.config"))
 	wrong.Add("response.http.headers.config", err)
 	for _, class := range v.List("rest.extension.classes") {

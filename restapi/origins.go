@@ -46,7 +46,7 @@ func among(list string, is func(string) bool) bool {
 func (o origins) protect(next http.Handler) http.Handler {
 	var crossOrigin http.CrossOriginProtection
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if crossOrigin.Check(r) != nil {
+		if crossOrigin.Check(r) != nil && !provesSameOrigin(r) {
 			origin := r.Header.Get("Origin")
 			if !o.allows(origin) {
 				writeError(w, http.StatusForbidden, fmt.Sprintf("A web page of another origin (%s) may not send %s requests to this worker. Allow it by the worker's setting access.control.allow.origin if it should", origin, r.Method))
@@ -59,6 +59,17 @@ func (o origins) protect(next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// headerOrigin is the header in which the web UI repeats its origin.
+const headerOrigin = "X-Troupe-Origin"
+
+// provesSameOrigin reports whether a request comes from a page of this server although its Origin differs from its
+// Host, which a proxy may have replaced. Only a same-origin page can add a header without a preflight request, and no
+// preflight response allows headerOrigin. Sec-Fetch-Site takes precedence, but browsers omit it over plain HTTP.
+func provesSameOrigin(r *http.Request) bool {
+	origin := r.Header.Get("Origin")
+	return r.Header.Get("Sec-Fetch-Site") == "" && origin != "null" && r.Header.Get(headerOrigin) == origin
 }
 
 // answerChecks answers the questions of browsers.

@@ -22,6 +22,11 @@ type runner struct {
 // within runs f with the request's deadline and writes its error as the response. f may run more than once, so it
 // must write a response only when it succeeds. If another node carries the request out, its response is relayed.
 func (rn *runner) within(w http.ResponseWriter, r *request, f func(ctx context.Context) error) {
+	// Read the body first, so that a slow upload does not use up the deadline.
+	if _, err := r.bytes(); err != nil {
+		fail(w, err)
+		return
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), cmp.Or(rn.timeout, requestTimeout))
 	defer cancel()
 	if rn.forward != nil && cluster.AttemptOf(ctx) == nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/auditlog"
 	"github.com/troupeio/troupe/cluster/store"
+	"github.com/troupeio/troupe/internal/hostcheck"
 	"github.com/troupeio/troupe/restapi/access"
 	"github.com/troupeio/troupe/restapi/users"
 )
@@ -99,6 +100,9 @@ type Options struct {
 	// inter.worker.verification.algorithms; "" and nil are their defaults.
 	SignatureAlgorithm     string
 	VerificationAlgorithms []string
+	// AllowedHosts are the accepted names in the Host header; nil: all.
+	AllowedHosts   hostcheck.List
+	TrustedProxies Proxies
 	// RequestTimeout bounds a request, waiting for a leader included; 0 is Kafka
 	// Connect's 90 s.
 	RequestTimeout time.Duration
@@ -214,8 +218,8 @@ func (s *Server) listen(ctx context.Context, l Listener, h http.Handler, tc *tls
 
 // httpServer returns a server that keeps no connection for a client that doesn't go on.
 func (s *Server) httpServer(h http.Handler) *http.Server {
-	return &http.Server{Handler: h, ReadHeaderTimeout: 30 * time.Second, ReadTimeout: 2 * time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
-		ErrorLog: slog.NewLogLogger(s.opts.Log.Handler(), slog.LevelDebug)}
+	return &http.Server{Handler: withBodyDeadline(h), ReadHeaderTimeout: clientPatience, IdleTimeout: 2 * time.Minute,
+		MaxHeaderBytes: 64 << 10, ErrorLog: slog.NewLogLogger(s.opts.Log.Handler(), slog.LevelDebug)}
 }
 
 // Failed gets an error when a listener fails, and is closed by Stop.
@@ -247,7 +251,12 @@ func (s *Server) wrap(h http.Handler) http.Handler {
 	if o.allowed != "" {
 		h = o.answerChecks(h)
 	}
+	h = checkHost(s.opts.AllowedHosts, h)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if client := s.opts.TrustedProxies.clientOf(r); client != r.RemoteAddr {
+			r = r.WithContext(r.Context())
+			r.RemoteAddr = client
+		}
 		begun := time.Now()
 		rec, req := &recorder{ResponseWriter: w}, &about{}
 		trace, end := s.traces.serve(r)

@@ -298,6 +298,9 @@ func (n *nonces) first(nonce [16]byte, now time.Time) bool {
 // readRaw reads a body to its end, within bounds, byte for byte.
 func readRaw(body io.Reader) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(body, maxBody+1))
+	if errors.Is(err, errBodyTimeout) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, cluster.Errorf(http.StatusBadRequest, "Reading the request's body: %v", err)
 	}

@@ -32,7 +32,7 @@ func TestHalfARequest(t *testing.T) {
 		gone time.Duration
 	}{
 		"header": {"POST /connectors HTTP/1.1\r\nHost: x\r\n", 30 * time.Second},
-		"body":   {"POST /connectors HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n{", 2 * time.Minute},
+		"body":   {"POST /connectors HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n{", 30 * time.Second},
 		"idle":   {"GET / HTTP/1.1\r\nHost: x\r\n\r\n", 2 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -10,6 +10,7 @@
 #   mariadb      Debian's MariaDB
 #   mysql        MySQL from conda-forge, with micromamba; Debian has no MySQL
 #   chromium     Debian's Chromium and a font
+#   nginx        Debian's nginx, as a proxy for the web UI
 #   iproute2     the command ip, for network namespaces
 #   python       the Python modules that cross-check the converters
 #   node         Node.js and npm, for the JavaScript clients of the schema registry
@@ -38,7 +39,7 @@ if [ "$(id -u)" = 0 ]; then
   mysql_dir="/opt/troupe/mysql-$mysql_version"
 fi
 
-all=(kafka postgresql pgbouncer mariadb mysql chromium iproute2 python node clients)
+all=(kafka postgresql pgbouncer mariadb mysql chromium nginx iproute2 python node clients)
 [ $# -gt 0 ] || set -- "${all[@]}"
 all+=(mongodb older-kafka gate)
 for part; do
@@ -89,6 +90,7 @@ missing_packages() {
         echo fonts-dejavu-core
       fi
       ;;
+    nginx) have nginx || [ -x /usr/sbin/nginx ] || echo nginx ;;
     iproute2) [ "$(uname)" != Linux ] || have ip || [ -x /usr/sbin/ip ] || echo iproute2 ;;
     python) have_venv || python3 -c 'import ensurepip' 2>/dev/null || echo python3-venv ;;
     node)
@@ -126,6 +128,12 @@ apt_install() {
     "${root[@]}" mkdir -p /etc/systemd/system /etc/default || return 0
     "${root[@]}" ln -sT /dev/null /etc/systemd/system/pgbouncer.service 2>/dev/null || true
     [ -e /etc/default/pgbouncer ] || echo START=0 | "${root[@]}" tee /etc/default/pgbouncer >/dev/null
+  fi
+  # So does the package nginx.
+  if [[ " $* " = *" nginx "* ]]; then
+    "${root[@]}" mkdir -p /etc/systemd/system /etc/default || return 0
+    "${root[@]}" ln -sT /dev/null /etc/systemd/system/nginx.service 2>/dev/null || true
+    [ -e /etc/default/nginx ] || echo "exit 0" | "${root[@]}" tee /etc/default/nginx >/dev/null
   fi
   "${root[@]}" apt-get update -qq || true
   # One unknown package must not keep apt from installing the others.

@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/cluster/node"
 	"github.com/troupeio/troupe/cmd/dev/devbroker"
 	"github.com/troupeio/troupe/cmd/dev/devregistry"
+	"github.com/troupeio/troupe/internal/hostcheck"
 )
 
 // Options say where the services listen and keep their data.
@@ -22,6 +23,7 @@ type Options struct {
 	Ephemeral       bool   // remove the data at the end
 	Kafka, Registry string // host:port
 	Logs            *telemetry.Logs
+	Hosts           hostcheck.List // further names under which the registry is reached
 }
 
 // Services are a broker and a schema registry in this process.
@@ -59,7 +61,8 @@ func Start(ctx context.Context, o Options) (_ *Services, err error) {
 		return nil, err
 	}
 	// The broker's lock keeps a second process from this file too.
-	s.Registry, err = devregistry.Start(ctx, devregistry.Options{File: filepath.Join(s.Dir, "schema-registry.json"), Addr: o.Registry, Logger: o.Logs.Logger(telemetry.LogRegistry)})
+	s.Registry, err = devregistry.Start(ctx, devregistry.Options{File: filepath.Join(s.Dir, "schema-registry.json"), Addr: o.Registry,
+		Hosts: o.Hosts, Logger: o.Logs.Logger(telemetry.LogRegistry)})
 	return s, err
 }
 

@@ -10,7 +10,7 @@ export const exact = (_, v, text) => typeof v == 'number' ? JSON.rawJSON(text.so
 
 export async function rest(path, method = 'GET', body, reviver, signal = AbortSignal.timeout(95000)) {
 	const answer = await fetch(new URL('../' + path, location.origin + location.pathname), {
-		method, body: JSON.stringify(body), headers: {'Content-Type': 'application/json'},
+		method, body: JSON.stringify(body), headers: {'Content-Type': 'application/json', 'X-Troupe-Origin': location.origin},
 		cache: 'no-store', signal,
 	}).catch(() => { throw Error('The node does not answer.') })
 	const text = await answer.text()

@@ -10,7 +10,10 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"time"
+
+	"github.com/troupeio/troupe/internal/hostcheck"
 )
 
 // DefaultAddr is where the registry listens unless it is told otherwise.
@@ -25,6 +28,9 @@ type Options struct {
 	// Addr is the host and port to listen on, [DefaultAddr] if empty. If the port
 	// is taken, a free one is used; port 0 is any free one.
 	Addr string
+	// Hosts are the names that requests may have in their Host header, besides IP addresses, localhost, the
+	// machine's name and the host of Addr.
+	Hosts hostcheck.List
 	// Logger gets what goes wrong while it serves. Nil is silent.
 	Logger *slog.Logger
 }
@@ -64,8 +70,7 @@ func Start(ctx context.Context, o Options) (*Registry, error) {
 		}
 		r.moved = true
 	}
-	// Web pages may not write to it.
-	r.server = &http.Server{Handler: new(http.CrossOriginProtection).Handler(h), ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 2 * time.Minute,
+	r.server = &http.Server{Handler: o.guard(h), ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 2 * time.Minute,
 		ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelDebug)}
 	go func() {
 		defer close(r.served)
@@ -74,6 +79,21 @@ func Start(ctx context.Context, o Options) (*Registry, error) {
 		}
 	}()
 	return r, nil
+}
+
+// guard keeps web pages from writing to the registry, and from reaching it under their own host name.
+func (o Options) guard(next http.Handler) http.Handler {
+	machine, _ := os.Hostname() // an empty entry matches no name
+	host, _, _ := net.SplitHostPort(o.Addr)
+	allowed := append(hostcheck.List{machine, host}, o.Hosts...)
+	return new(http.CrossOriginProtection).Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !allowed.Allows(r.Host) {
+			http.Error(w, fmt.Sprintf("This registry does not serve the host name %.100q. Start troupe dev with "+
+				"--allow-host", r.Host), http.StatusForbidden)
+			return
+		}
+		next.ServeHTTP(w, r)
+	}))
 }
 
 // URL returns the address for schema.registry.url.
