@@ -21,6 +21,7 @@ import (
 	"github.com/troupeio/troupe/cluster/workerconfig"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/connectconfig"
+	"github.com/troupeio/troupe/internal/certwatch"
 	"github.com/troupeio/troupe/restapi"
 )
 
@@ -48,6 +49,7 @@ func startWorker(ctx context.Context, mode workerconfig.Mode, props map[string]s
 	logs *telemetry.Logs, builtIn []connectors.Plugin, work *finish.Watch) (_ *process, err error) {
 	begun, log := time.Now(), logs.Logger(telemetry.LogStartup)
 	p := &process{log: log, failed: make(chan error, 4)}
+	certwatch.SetLogger(log)
 	reg, err := connectors.NewRegistry(builtIn)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package restapi
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -49,14 +50,14 @@ func Configure(s *workerconfig.Settings, kafkaOpts string, log *slog.Logger) (o 
 	}
 	var err error
 	if secure {
-		if o.TLS, err = kafkaclient.TLSConfig(listenerTLS(props, "listeners.https."), true); err != nil {
+		if o.TLS, err = serverTLS("rest", listenerTLS(props, "listeners.https.")); err != nil {
 			wrong.Add("listeners.https.*", fmt.Errorf("preparing TLS for the REST listeners: %w", err))
-		} else if o.ClientTLS, err = kafkaclient.TLSConfig(listenerTLS(props, "listeners.https."), false); err != nil {
+		} else if o.ClientTLS, err = kafkaclient.WatchTLS("rest", listenerTLS(props, "listeners.https."), false); err != nil {
 			wrong.Add("listeners.https.*", fmt.Errorf("preparing TLS for requests to other nodes: %w", err))
 		}
 	}
 	if adminSecure {
-		if o.AdminTLS, err = kafkaclient.TLSConfig(listenerTLS(props, "admin.listeners.https."), true); err != nil {
+		if o.AdminTLS, err = serverTLS("admin", listenerTLS(props, "admin.listeners.https.")); err != nil {
 			wrong.Add("admin.listeners.https.*", fmt.Errorf("preparing TLS for the admin listeners: %w", err))
 		}
 	}
@@ -78,6 +79,15 @@ func Configure(s *workerconfig.Settings, kafkaOpts string, log *slog.Logger) (o 
 	_, err = newSigner(nil, o.SignatureAlgorithm, o.VerificationAlgorithms)
 	wrong.Add("inter.worker.signature.algorithm", err)
 	return o, wrong
+}
+
+// serverTLS returns a listener's configuration, which follows changes of its files.
+func serverTLS(use string, ssl map[string]string) (*tls.Config, error) {
+	certs, err := kafkaclient.WatchTLS(use, ssl, true)
+	if err != nil {
+		return nil, err
+	}
+	return certs.ForListener(), nil
 }
 
 // listenerTLS are the ssl.* settings of a listener: those under its prefix if there

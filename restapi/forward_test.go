@@ -3,8 +3,6 @@ package restapi
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -499,16 +497,19 @@ func TestForwardedUsers(t *testing.T) {
 func TestForwardedOverTLS(t *testing.T) {
 	t.Parallel()
 	ca, leaf := authority(t)
-	conf, err := kafkaclient.TLSConfig(map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.certificate.chain": leaf.cert, "ssl.keystore.key": leaf.key,
-		"ssl.truststore.type": "PEM", "ssl.truststore.certificates": ca, "ssl.client.auth": "required"}, true)
+	ssl := map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.certificate.chain": leaf.cert, "ssl.keystore.key": leaf.key,
+		"ssl.truststore.type": "PEM", "ssl.truststore.certificates": ca, "ssl.client.auth": "required"}
+	conf, err := serverTLS("rest", ssl)
 	if err != nil {
 		t.Fatal(err)
 	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM([]byte(ca))
+	client, err := kafkaclient.WatchTLS("rest", ssl, false)
+	if err != nil {
+		t.Fatal(err)
+	}
 	b := node(t, Options{Listeners: []Listener{{Scheme: "https", Host: "127.0.0.1"}}, TLS: conf})
 	b.url = "https://" + b.Addrs[0].String() + "/"
-	a := node(t, Options{ClientTLS: &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{leaf.pair(t)}, MinVersion: tls.VersionTLS12}})
+	a := node(t, Options{ClientTLS: client})
 	a.do = to(b.url)
 	got := call(t, "POST", a.url+"connectors", `{"name":"a","config":{}}`)
 	if got.status != 201 || got.header.Get("Location") != a.url+"connectors/a" {

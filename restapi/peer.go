@@ -3,7 +3,6 @@ package restapi
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/codec/tlsconfig"
+	"github.com/troupeio/troupe/internal/certwatch"
 )
 
 // headerNotHere marks an answer that says: nothing was done, ask again. Its value says
@@ -49,14 +49,13 @@ type peer struct {
 // newPeer returns one that keeps its connections, or one that makes a connection for
 // each request: a node that is gone then shows itself before anything is sent, where a
 // connection that was kept would take the request and leave it open what became of it.
-func newPeer(s *signer, conf *tls.Config, keep bool, traces *tracer) *peer {
+func newPeer(s *signer, conf *certwatch.Source, keep bool, traces *tracer) *peer {
 	return &peer{signer: s, traces: traces, http: &http.Client{
 		// A redirect would take the signature elsewhere.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport: &http.Transport{
+		Transport: conf.Transport(&http.Transport{
 			Proxy:               nil, // nodes know each other by address; what the environment says is for others
 			DialContext:         (&net.Dialer{Timeout: dialTimeout, KeepAlive: 5 * time.Second}).DialContext,
-			TLSClientConfig:     conf,
 			TLSHandshakeTimeout: tlsTimeout,
 			IdleConnTimeout:     idleTimeout,
 			MaxConnsPerHost:     maxConns,
@@ -64,7 +63,7 @@ func newPeer(s *signer, conf *tls.Config, keep bool, traces *tracer) *peer {
 			MaxIdleConns:        256,
 			DisableKeepAlives:   !keep,
 			DisableCompression:  true, // answers are passed on as they are
-		},
+		}),
 	}}
 }
 
@@ -182,7 +181,7 @@ var _ cluster.Peers = (*Client)(nil)
 
 // NewClient returns a client; algorithm is inter.worker.signature.algorithm ("" for
 // its default), conf what it takes to reach nodes by https. Close it in the end.
-func NewClient(keys cluster.SessionKeys, algorithm string, conf *tls.Config) (*Client, error) {
+func NewClient(keys cluster.SessionKeys, algorithm string, conf *certwatch.Source) (*Client, error) {
 	s, err := newSigner(keys, algorithm, nil)
 	if err != nil {
 		return nil, err

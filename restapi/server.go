@@ -18,6 +18,7 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/auditlog"
 	"github.com/troupeio/troupe/cluster/store"
+	"github.com/troupeio/troupe/internal/certwatch"
 	"github.com/troupeio/troupe/internal/hostcheck"
 	"github.com/troupeio/troupe/restapi/access"
 	"github.com/troupeio/troupe/restapi/users"
@@ -95,7 +96,7 @@ type Options struct {
 	Keys cluster.SessionKeys
 	// ClientTLS is what it takes to reach other nodes by https; nil: the system's
 	// authorities.
-	ClientTLS *tls.Config
+	ClientTLS *certwatch.Source
 	// SignatureAlgorithm is inter.worker.signature.algorithm, VerificationAlgorithms
 	// inter.worker.verification.algorithms; "" and nil are their defaults.
 	SignatureAlgorithm     string

@@ -101,7 +101,7 @@ func (l *saslLogin) clientCredentials(endpoint string, m loginModule) (tokenSour
 			own[name] = v
 		}
 	}
-	conf, err := TLSConfig(own, false)
+	conf, err := WatchTLS(tokenEndpointUse, own, false)
 	if err != nil {
 		return nil, fmt.Errorf("reading the ssl options in sasl.jaas.config: %w", err)
 	}

@@ -24,7 +24,7 @@ func (l *saslLogin) confluentTokens(m loginModule) (tokenSource, error) {
 		return nil, configdef.ErrorOn(jaasName, "Confluent's token handler needs http or https URLs as %s in %s",
 			option, jaasName)
 	}
-	conf, err := TLSConfig(l.ssl, false)
+	conf, err := WatchTLS(tokenEndpointUse, l.ssl, false)
 	if err != nil {
 		return nil, err
 	}

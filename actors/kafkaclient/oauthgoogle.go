@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/tlsconfig"
+	"github.com/troupeio/troupe/internal/certwatch"
 )
 
 const (
@@ -68,7 +69,7 @@ func (l *saslLogin) googleServiceAccount(path string) (tokenFetch, error) {
 	if key == nil {
 		return nil, errors.New("its private_key is not an RSA key in PKCS #8")
 	}
-	conf, err := tlsconfig.NewClient(nil, tlsconfig.JVMTrustStore)
+	conf, err := certwatch.Client(tokenEndpointUse, nil, tlsconfig.JVMTrustStore)
 	if err != nil {
 		return nil, err
 	}

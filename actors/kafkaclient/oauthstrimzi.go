@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/tlsconfig"
+	"github.com/troupeio/troupe/internal/certwatch"
 )
 
 const (
@@ -147,7 +148,7 @@ func (o strimziOptions) client() (tokenClient, error) {
 	if ssl["ssl.truststore.location"] == "" && ssl["ssl.truststore.certificates"] == "" {
 		fallback |= tlsconfig.JVMKeyStore // the handler then uses Java's default SSL context
 	}
-	conf, err := tlsconfig.NewClient(ssl, fallback)
+	conf, err := certwatch.Client(tokenEndpointUse, ssl, fallback)
 	if err != nil {
 		return tokenClient{}, fmt.Errorf("reading the oauth.ssl options in sasl.jaas.config: %w", err)
 	}

@@ -1,7 +1,6 @@
 package kafkaclient
 
 import (
-	"crypto/tls"
 	"fmt"
 	"os"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/internal/certwatch"
 	"github.com/troupeio/troupe/internal/jvmenv"
 )
 
@@ -167,11 +167,11 @@ func (l *saslLogin) scram(m loginModule) (sasl.Mechanism, error) {
 }
 
 // tls is the configuration of the connections to brokers, nil without TLS.
-func (b *build) tls() *tls.Config {
+func (b *build) tls() *certwatch.Source {
 	if !b.secure {
 		return nil
 	}
-	c, err := TLSConfig(b.sslProps(), false)
+	c, err := WatchTLS("kafka", b.sslProps(), false)
 	if err != nil {
 		b.errs = append(b.errs, err)
 	}

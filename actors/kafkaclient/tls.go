@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/codec/tlsconfig"
+	"github.com/troupeio/troupe/internal/certwatch"
 )
 
 // TLSConfig builds a TLS configuration from Kafka's ssl.* properties, which have no
@@ -18,6 +19,37 @@ import (
 //
 // The error joins all that is wrong, a [*ConfigError] each.
 func TLSConfig(props map[string]string, server bool) (*tls.Config, error) {
+	var c *tls.Config
+	var err error
+	if server {
+		c, err = tlsconfig.New(props, true)
+	} else {
+		c, err = tlsconfig.NewClient(props, tlsconfig.JVMTrustStore)
+	}
+	if errs := checkTLS(props, err); len(errs) > 0 {
+		return nil, errors.Join(errs...)
+	}
+	return c, nil
+}
+
+// WatchTLS is [TLSConfig] for connections: the result follows changes of the files. use names the connections in logs
+// and metrics.
+func WatchTLS(use string, props map[string]string, server bool) (*certwatch.Source, error) {
+	var s *certwatch.Source
+	var err error
+	if server {
+		s, err = certwatch.Server(use, props)
+	} else {
+		s, err = certwatch.Client(use, props, tlsconfig.JVMTrustStore)
+	}
+	if errs := checkTLS(props, err); len(errs) > 0 {
+		return nil, errors.Join(errs...)
+	}
+	return s, nil
+}
+
+// checkTLS returns the errors that the clients' table finds in props, followed by loadErr if that is not nil.
+func checkTLS(props map[string]string, loadErr error) []error {
 	var errs []error
 	for _, e := range tlsTable() {
 		text, ok := props[e.Name]
@@ -28,33 +60,23 @@ func TLSConfig(props map[string]string, server bool) (*tls.Config, error) {
 			errs = append(errs, err)
 		}
 	}
-	var c *tls.Config
-	var err error
-	if server {
-		c, err = tlsconfig.New(props, true)
-	} else {
-		c, err = tlsconfig.NewClient(props, tlsconfig.JVMTrustStore)
+	if loadErr != nil {
+		errs = append(errs, loadErr)
 	}
-	if err != nil {
-		errs = append(errs, err)
-	}
-	if len(errs) > 0 {
-		return nil, errors.Join(errs...)
-	}
-	return c, nil
+	return errs
 }
 
 // dialThrough dials by hand what franz-go would dial with TLS itself, so that errors say what
 // helps; the time bounds connection and handshake together.
-func dialThrough(dial func(context.Context, string, string) (net.Conn, error), conf *tls.Config, timeout time.Duration) func(context.Context, string, string) (net.Conn, error) {
+func dialThrough(dial func(context.Context, string, string) (net.Conn, error), certs *certwatch.Source, timeout time.Duration) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		conn, err := dial(ctx, network, address)
-		if err != nil || conf == nil {
+		if err != nil || certs == nil {
 			return conn, err
 		}
-		own := conf.Clone()
+		own := certs.Config().Clone()
 		if own.ServerName == "" {
 			host, _, err := net.SplitHostPort(address)
 			if err != nil {

@@ -3,7 +3,6 @@ package kafkaclient
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/codec/tlsconfig"
+	"github.com/troupeio/troupe/internal/certwatch"
 )
 
 const (
@@ -85,8 +85,11 @@ func tokenFile(setting, path string) tokenSource {
 // tokenClient is the HTTP client for a token endpoint.
 type tokenClient struct{ http *http.Client }
 
+// tokenEndpointUse names the connections to token endpoints in logs and metrics.
+const tokenEndpointUse = "oauth"
+
 // tokenClient returns a client with the login timeouts of the properties.
-func (l *saslLogin) tokenClient(conf *tls.Config) tokenClient {
+func (l *saslLogin) tokenClient(conf *certwatch.Source) tokenClient {
 	connect, read := tokenTimeout, tokenTimeout
 	if v := l.values["sasl.login.connect.timeout.ms"]; v.set && v.n > 0 {
 		connect = millis(v.n)
@@ -97,18 +100,17 @@ func (l *saslLogin) tokenClient(conf *tls.Config) tokenClient {
 	return newTokenClient(conf, l.jvm.Proxy, connect, read)
 }
 
-func newTokenClient(conf *tls.Config, proxy func(*http.Request) (*url.URL, error), connect,
+func newTokenClient(conf *certwatch.Source, proxy func(*http.Request) (*url.URL, error), connect,
 	read time.Duration) tokenClient {
 	return tokenClient{&http.Client{
 		Timeout: connect + read,
-		Transport: &http.Transport{
+		Transport: conf.Transport(&http.Transport{
 			Proxy:                 proxy,
 			DialContext:           (&net.Dialer{Timeout: connect}).DialContext,
-			TLSClientConfig:       conf,
 			TLSHandshakeTimeout:   connect,
 			ResponseHeaderTimeout: read,
 			DisableKeepAlives:     true, // requests are minutes apart
-		},
+		}),
 		// A redirect would carry the credentials to another server.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}

@@ -298,6 +298,7 @@ func table() []metric {
 	)
 	add("", ofNode, metric{name: "troupe_rest_request_seconds", help: "Count and duration of REST requests, by method, route and response status.", extra: []string{"method", "route", "status"},
 		each: func(v *view) []point { return v.cfg.Requests.points() }})
+	add("", ofNode, certificateMetrics()...)
 	add("", ofSinkTask,
 		metric{name: "troupe_sink_lag_records", help: "Offsets from the next record to put to the end of a partition; 0 " +
 			"when all records are put. Absent while unknown.", extra: []string{"topic", "partition"},

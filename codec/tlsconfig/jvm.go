@@ -1,11 +1,13 @@
 package tlsconfig
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"io/fs"
 	"maps"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/troupeio/troupe/codec/configdef"
@@ -34,26 +36,17 @@ func NewClient(props map[string]string, fallback JVMStores) (*tls.Config, error)
 		all[setting+".type"] = "JKS" // a PKCS12 file is recognised by its first bytes
 		renames = append(renames, setting+".location", "-D"+property, setting+".password", "-D"+property+"Password")
 	}
-	unset := func(names ...string) bool {
-		for _, name := range names {
-			if !valueOf(props, name).null {
-				return false
-			}
-		}
-		return true
+	keyStore, trustStore := jvmFiles(jvm, props, fallback)
+	if trustStore != "" {
+		use("ssl.truststore", trustStoreProperty, trustStore)
 	}
-	if path := jvmTrustStore(jvm); path != "" && fallback&JVMTrustStore != 0 &&
-		unset("ssl.truststore.location", "ssl.truststore.certificates", "ssl.truststore.password") {
-		use("ssl.truststore", trustStoreProperty, path)
-	}
-	if path := jvm.File(keyStoreProperty); path != "" && path != "NONE" && fallback&JVMKeyStore != 0 &&
-		unset("ssl.keystore.location", "ssl.keystore.key", "ssl.keystore.certificate.chain", "ssl.keystore.password") {
+	if keyStore != "" {
 		if jvm.Property(keyStoreProperty+"Password") == "" {
 			return nil, configdef.ErrorOn("ssl.keystore.password", "-D%[1]s is set without -D%[1]sPassword",
 				keyStoreProperty)
 		}
 		delete(all, "ssl.key.password")
-		use("ssl.keystore", keyStoreProperty, path)
+		use("ssl.keystore", keyStoreProperty, keyStore)
 	}
 	c, err := New(all, false)
 	if err == nil || renames == nil {
@@ -64,6 +57,30 @@ func NewClient(props map[string]string, fallback JVMStores) (*tls.Config, error)
 		errs = append(errs, configdef.ErrorOn(e.Name, "%s", strings.NewReplacer(renames...).Replace(e.Message)))
 	}
 	return nil, errors.Join(errs...)
+}
+
+// Files returns the paths of the stores that [NewClient] reads; [New] reads those of the fallback 0. A path is empty
+// if there is no such store, or if a setting holds its text.
+func Files(props map[string]string, fallback JVMStores) (keyStore, trustStore string) {
+	keyStore, trustStore = jvmFiles(jvmenv.Read(os.Getenv), props, fallback)
+	return cmp.Or(keyStore, valueOf(props, "ssl.keystore.location").text),
+		cmp.Or(trustStore, valueOf(props, "ssl.truststore.location").text)
+}
+
+// jvmFiles returns the paths of the JVM's stores on which props falls back.
+func jvmFiles(jvm jvmenv.Options, props map[string]string, fallback JVMStores) (keyStore, trustStore string) {
+	unset := func(names ...string) bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return !valueOf(props, name).null })
+	}
+	if fallback&JVMTrustStore != 0 &&
+		unset("ssl.truststore.location", "ssl.truststore.certificates", "ssl.truststore.password") {
+		trustStore = jvmTrustStore(jvm)
+	}
+	if path := jvm.File(keyStoreProperty); path != "NONE" && fallback&JVMKeyStore != 0 &&
+		unset("ssl.keystore.location", "ssl.keystore.key", "ssl.keystore.certificate.chain", "ssl.keystore.password") {
+		keyStore = path
+	}
+	return keyStore, trustStore
 }
 
 const (

@@ -87,7 +87,7 @@ var errNoKey = errors.New("it holds no private key")
 
 // trustStore reads the certificates to trust; nil, which is the system's, when none
 // are configured.
-func (t *tlsProps) trustStore() (*x509.CertPool, error) {
+func (t *tlsProps) trustStore() ([]*x509.Certificate, error) {
 	var (
 		kind     = strings.ToUpper(t.get["ssl.truststore.type"].text)
 		location = t.get["ssl.truststore.location"]
@@ -108,7 +108,7 @@ func (t *tlsProps) trustStore() (*x509.CertPool, error) {
 		case !password.null:
 			return nil, configdef.ErrorOn("ssl.truststore.password", "ssl.truststore.password: %s", pemPassword)
 		}
-		return pool("ssl.truststore.certificates", "ssl.truststore.certificates", []byte(inline.text))
+		return pemCertificates("ssl.truststore.certificates", "ssl.truststore.certificates", []byte(inline.text))
 	case location.null && !password.null:
 		return nil, configdef.ErrorOn("ssl.truststore.location", "ssl.truststore.location: SSL trust store is not specified, but trust store password is specified.")
 	case location.null:
@@ -122,7 +122,7 @@ func (t *tlsProps) trustStore() (*x509.CertPool, error) {
 		return nil, configdef.ErrorOn(name, "reading ssl.truststore.location: %v", err)
 	}
 	if kind == "PEM" {
-		return pool(name, name+" "+location.text, data)
+		return pemCertificates(name, name+" "+location.text, data)
 	}
 	var certs []*x509.Certificate
 	if isJKS(data) {
@@ -144,11 +144,7 @@ func (t *tlsProps) trustStore() (*x509.CertPool, error) {
 	if err != nil {
 		return nil, unreadable("truststore", location.text, err)
 	}
-	p := x509.NewCertPool()
-	for _, c := range certs {
-		p.AddCert(c)
-	}
-	return p, nil
+	return certs, nil
 }
 
 func storeType(name, kind, text string) error {
@@ -302,24 +298,22 @@ func pemKey(name, where string, keyText, chainText []byte, password value) ([]tl
 	return []tls.Certificate{cert}, nil
 }
 
-func pool(name, where string, text []byte) (*x509.CertPool, error) {
-	p := x509.NewCertPool()
-	n := 0
+func pemCertificates(name, where string, text []byte) ([]*x509.Certificate, error) {
+	var certs []*x509.Certificate
 	for _, block := range blocks(text) {
 		if block.Type != "CERTIFICATE" {
 			continue
 		}
 		c, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
-			return nil, configdef.ErrorOn(name, "reading certificate %d in %s: %v", n+1, where, err)
+			return nil, configdef.ErrorOn(name, "reading certificate %d in %s: %v", len(certs)+1, where, err)
 		}
-		p.AddCert(c)
-		n++
+		certs = append(certs, c)
 	}
-	if n == 0 {
+	if len(certs) == 0 {
 		return nil, configdef.ErrorOn(name, "reading %s: it holds no certificate in PEM form", where)
 	}
-	return p, nil
+	return certs, nil
 }
 
 // blocks returns the PEM blocks of text. A properties file often has the text in one

@@ -56,18 +56,16 @@ func valueOf(props map[string]string, name string) value {
 //
 // The error joins all that is wrong, a [*configdef.Error] each.
 func New(props map[string]string, server bool) (*tls.Config, error) {
-	t := tlsProps{get: map[string]value{}}
-	for _, name := range read {
-		t.get[name] = valueOf(props, name)
-	}
+	t := parse(props)
 	c := &tls.Config{}
 	t.versions(c)
 	t.suites(c)
 	keys, err := t.keyStore()
 	t.note(err)
 	c.Certificates = keys
-	roots, err := t.trustStore()
+	trusted, err := t.trustStore()
 	t.note(err)
+	roots := poolOf(trusted)
 	if server {
 		t.server(c, roots, strings.TrimSpace(props["ssl.client.auth"]), keys != nil || err != nil)
 	} else {
@@ -83,6 +81,29 @@ func New(props map[string]string, server bool) (*tls.Config, error) {
 type tlsProps struct {
 	get  map[string]value
 	errs []error
+}
+
+func parse(props map[string]string) *tlsProps {
+	t := &tlsProps{get: map[string]value{}}
+	for _, name := range read {
+		t.get[name] = valueOf(props, name)
+	}
+	return t
+}
+
+// Trusted returns the certificates of the trust store that props configures, or nil if it configures none.
+func Trusted(props map[string]string) ([]*x509.Certificate, error) { return parse(props).trustStore() }
+
+// poolOf returns nil, which selects the system's certificates, if certs is empty.
+func poolOf(certs []*x509.Certificate) *x509.CertPool {
+	if len(certs) == 0 {
+		return nil
+	}
+	pool := x509.NewCertPool()
+	for _, c := range certs {
+		pool.AddCert(c)
+	}
+	return pool
 }
 
 func (t *tlsProps) note(err error) {

@@ -38,3 +38,13 @@ groups:
   - alert: ConnectNodeEvicted
     expr: increase(troupe_cluster_evicted_total[1h]) > 0
     annotations: {summary: "{{ $labels.instance }} was taken out of the group, and has come back"}
+  - alert: ConnectCertificateExpiring
+    expr: troupe_certificate_expiry_timestamp_seconds{store="key"} - time() < 14 * 86400
+    annotations: {summary: "The certificate {{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"}
+  - alert: ConnectTrustStoreExpiring
+    expr: max by (instance, file) (troupe_certificate_expiry_timestamp_seconds{store="trust"}) - time() < 30 * 86400
+    annotations: {summary: "The last certificate in the trust store {{ $labels.file }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"}
+  - alert: ConnectCertificateReloadFailed
+    expr: troupe_certificate_reload_failed == 1
+    for: 5m
+    annotations: {summary: "{{ $labels.instance }} cannot load its changed {{ $labels.use }} certificates; its log has the cause"}
