@@ -30,8 +30,8 @@ func parseProxies(entries []string) (Proxies, error) {
 	return proxies, nil
 }
 
-// clientOf returns the address of a request's client: the last hop that is not a trusted proxy. The entries before
-// that hop come from the client and prove nothing.
+// clientOf returns the address of a request's client, as host:port: the last hop that is not a trusted proxy. The
+// entries before that hop come from the client and prove nothing.
 func (p Proxies) clientOf(r *http.Request) string {
 	client := r.RemoteAddr
 	if len(p) == 0 {
@@ -46,7 +46,7 @@ func (p Proxies) clientOf(r *http.Request) string {
 		if addr, err = parseHop(hop); err != nil {
 			break
 		}
-		client = addr.String()
+		client = netip.AddrPortFrom(addr, 0).String()
 	}
 	return client
 }
