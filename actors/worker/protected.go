@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"github.com/troupeio/troupe/actors/source"
+	"github.com/troupeio/troupe/codec/javaregex"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/configprovider"
 )
 
 // topicGuard keeps a source from writing to internal topics whose names come from its records or transforms, which no
@@ -39,4 +41,31 @@ func (g topicGuard) Ensure(ctx context.Context, topic string) error {
 		return nil
 	}
 	return g.next.Ensure(ctx, topic)
+}
+
+// checkSubscription refuses a sink that reaches a protected topic through a config provider, whose value may have
+// changed since the configuration was checked. resolved is the connector's configuration.
+func (b *builder) checkSubscription(resolved map[string]string) error {
+	for _, key := range []string{"topics", "topics.regex"} {
+		value := resolved[key]
+		if !configprovider.HasReference(b.want.Connector[key]) {
+			continue
+		}
+		selects := func(topic string) bool { return slices.Contains(list(value), topic) }
+		if key == "topics.regex" {
+			pattern, err := javaregex.Compile(strings.TrimSpace(value))
+			if err != nil {
+				continue // the subscription reports it
+			}
+			selects = func(topic string) bool {
+				matches, err := pattern.Match(topic)
+				return matches || err != nil
+			}
+		}
+		if i := slices.IndexFunc(b.w.ProtectedTopics, selects); i >= 0 {
+			return connectors.ConfigError("%s selects the internal topic %s through a config provider; to read "+
+				"that topic, an admin must name it in the configuration", key, b.w.ProtectedTopics[i])
+		}
+	}
+	return nil
 }

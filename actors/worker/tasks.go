@@ -459,6 +459,9 @@ func (b *builder) sink(ctx context.Context) (_ *sink.Parts, err error) {
 			b.giveUp(p)
 		}
 	}()
+	if err := b.checkSubscription(p.config); err != nil {
+		return nil, err
+	}
 	clientID := "connector-consumer-" + b.id.String()
 	props := kafkaclient.ConsumerProps(b.w.Props, p.config, b.id.Connector, clientID)
 	consumerDefaults(props, p.config)

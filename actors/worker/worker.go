@@ -64,7 +64,7 @@ type Config struct {
 	// stood; nil: none.
 	Unresolved func(config, resolved map[string]string) []string
 	Listener   Listener
-	// ProtectedTopics are topics to which a source may write only if its configuration names them.
+	// ProtectedTopics are topics that a task may use only if its configuration names them.
 	ProtectedTopics []string
 	// ClientPlugins runs the interceptors and partitioners of tasks' clients; nil: no jar could hold one.
 	ClientPlugins clientplugin.Host

@@ -42,11 +42,19 @@ func CheckPrefixes(prefixes []string) error {
 	return nil
 }
 
+// literalSettings are checked only here, so their values must not come from a config provider that an editor may write
+// to. Tasks check the other topic settings again.
+var literalSettings = []string{"errors.deadletterqueue.topic.name", "offsets.storage.topic",
+	"consumer.override.group.id"}
+
 // CheckReferences returns an error if config refers to a config provider outside the permitted prefixes. Call it
 // before any reference is resolved.
 func (l Limits) CheckReferences(connector string, config map[string]string) error {
 	for _, key := range slices.Sorted(maps.Keys(config)) {
 		for _, ref := range configprovider.References(config[key]) {
+			if slices.Contains(literalSettings, key) {
+				return fmt.Errorf("%s contains a reference, whose value could change after this check", key)
+			}
 			if l.permits(connector, ref) {
 				continue
 			}

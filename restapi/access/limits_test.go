@@ -41,6 +41,9 @@ func TestCheckReferences(t *testing.T) {
 			t.Errorf("%s in connector %q: %v", tc.value, tc.connector, err)
 		}
 	}
+	if limits.CheckReferences("a", map[string]string{"errors.deadletterqueue.topic.name": "${env:CONNECT_A}"}) == nil {
+		t.Error("a reference may select the dead letter queue")
+	}
 	if (Limits{}).CheckReferences("a", map[string]string{"x": "${env:A}"}) == nil {
 		t.Error("a reference is permitted without any prefix")
 	}

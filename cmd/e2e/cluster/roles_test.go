@@ -149,6 +149,18 @@ func (s *securedCluster) checkLimits() {
 		"transforms.route.regex", "(.+)", "transforms.route.replacement", s.Group+"-$1"))
 	s.await(200, "addressed to the internal topic "+audit, "editor", "GET", "/connectors/team-limits/status", nil)
 
+	// The editor controls the value of a permitted reference, and changes it after the check.
+	if err := os.Mkdir(s.path("secrets"), 0o700); err != nil {
+		s.T.Fatal(err)
+	}
+	harness.AppendLines(s.T, s.path("secrets/topic"), "name="+s.Group+"-in")
+	s.expect(201, "", "editor", "PUT", "/connectors/team-later/config",
+		harness.FileSink("team-later", s.path("later.out"), "${file:"+s.path("secrets/topic")+":name}"))
+	s.await(200, "RUNNING", "editor", "GET", "/connectors/team-later/tasks/0/status", nil)
+	harness.AppendLines(s.T, s.path("secrets/topic"), "name="+configs)
+	s.await(204, "", "editor", "POST", "/connectors/team-later/tasks/0/restart", nil)
+	s.await(200, "topics selects the internal topic", "editor", "GET", "/connectors/team-later/status", nil)
+
 	copied := s.path("configs.out")
 	s.expect(201, "", "admin", "PUT", "/connectors/private/config", harness.FileSink("private", copied, configs,
 		"key.converter", "StringConverter", "value.converter", "StringConverter",
@@ -167,9 +179,6 @@ func (s *securedCluster) checkRedaction() {
 	stream := s.open("viewer", "GET", "/events", nil)
 	defer stream.Body.Close()
 	harness.AppendLines(s.T, s.path("broken.txt"), record)
-	if err := os.Mkdir(s.path("secrets"), 0o700); err != nil {
-		s.T.Fatal(err)
-	}
 	harness.AppendLines(s.T, s.path("secrets/team"), "batch=10")
 	config := harness.FileSource(name, s.path("broken.txt"), s.Group+"-out", "api.password", secret,
 		"batch.size", "${file:"+s.path("secrets/team")+":batch}", "errors.log.enable", "true",
@@ -226,9 +235,8 @@ func (s *securedCluster) checkRedaction() {
 // checkAuditLog compares the follower's file with the topic, and looks for a write and a refusal.
 func (s *securedCluster) checkAuditLog() {
 	lines := harness.FileLines(s.path(s.follower.ID + ".audit"))
-	var inTopic []string
 	harness.Eventually(s.T, func() string {
-		inTopic = slices.DeleteFunc(harness.TopicNow(s.T, s.Addr, s.Group+"-audit"), func(value string) bool {
+		inTopic := slices.DeleteFunc(harness.TopicNow(s.T, s.Addr, s.Group+"-audit"), func(value string) bool {
 			return strings.Contains(value, `"node":"`) && !strings.Contains(value, `"node":"`+s.follower.ID+`"`)
 		})
 		if !slices.Equal(inTopic, lines) {
