@@ -48,7 +48,7 @@ var securedRuns = []securedRun{
 	{line: "events sink", want: `created +by alice`},
 	{line: "dlq sink", want: `VALUE_CONVERTER`, poll: true},
 	{line: "dlq sink --replay", code: 2, want: `1 replayed: 0 written, 1 failed again`},
-	{line: "logs sink", want: `n1 sink`},
+	{line: "logs", want: `n1 INFO`},
 	{line: "set sink file=out2", want: `file  out -> out2\nsink  changed; RUNNING`},
 	{line: "history sink", want: `2 +.* alice +changed file\n +1 +.* alice +created`},
 	{line: "rollback sink --no-wait", want: `file  out2 -> out\nsink  rolled back to revision 1`},
