@@ -257,6 +257,13 @@ func (s *States) ConnectorUnassigned(name string) {
 	s.next.ConnectorUnassigned(name)
 }
 
+// Starting implements [worker.StartListener].
+func (s *States) Starting(id connectors.TaskID, version int64) {
+	if next, ok := s.next.(worker.StartListener); ok {
+		next.Starting(id, version)
+	}
+}
+
 // TaskConfigs implements [worker.Listener].
 func (s *States) TaskConfigs(name string, applied map[string]string, configs []map[string]string) {
 	s.next.TaskConfigs(name, applied, configs)

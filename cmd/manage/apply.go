@@ -66,9 +66,8 @@ func notValid(name string, errors []string) *operation {
 	return &operation{name: name, result: result, err: trouble}
 }
 
-// beginChange sends the requests that make a connector match its file. A connector that is to rest does so before
-// it gets the new configuration, and one that is to run gets the configuration first: neither moves a record under
-// a combination that no file has asked for.
+// beginChange sends the requests that make a connector match its file. A connector is paused or stopped before it
+// gets the new configuration, so that it does not start with it, and is resumed afterwards.
 func beginChange(ctx context.Context, c *call, ch *change) (*operation, error) {
 	switch {
 	case ch.isNew():
@@ -102,13 +101,13 @@ func reportFailed(ctx context.Context, c *call, names []string) (outcome error) 
 	if c.nowait {
 		return nil
 	}
-	all, err := c.all(ctx, "status")
+	all, err := c.all(ctx, "status", "health")
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
 		if k := all[name]; k != nil && k.state() == failed {
-			fmt.Fprintf(c.Out, "%s  unchanged; FAILED: %s\n", name, c.filter.line(k.cause()))
+			fmt.Fprintf(c.Out, "%s  unchanged; FAILED: %s\n", name, c.filter.line(k.diagnosis().Summary))
 			outcome = trouble
 		}
 	}

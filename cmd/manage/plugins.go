@@ -78,14 +78,15 @@ func (c *client) neededSettings(ctx context.Context, class string,
 	if _, refused := errors.AsType[*responseError](err); err != nil && !refused {
 		return nil, nil, err
 	}
-	rejected := make(map[string]bool)
+	rejected, messages := make(map[string]bool), make(map[string]bool)
 	for _, s := range result.Configs {
 		if s.Definition != nil && s.Value != nil && len(s.Value.Errors) > 0 {
-			rejected[s.Definition.Name] = true
+			// Alternatives, such as topics and topics.regex, share their error. The first one is enough.
+			rejected[s.Definition.Name] = !messages[s.Value.Errors[0]]
+			messages[s.Value.Errors[0]] = true
 			own = append(own, *s.Definition)
 		}
 	}
-	rejected["topics.regex"] = false // an alternative to topics, which is rejected with it
 	seen := map[string]bool{"name": true, "connector.class": true}
 	for _, s := range own {
 		switch {

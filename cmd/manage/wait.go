@@ -93,6 +93,7 @@ type operation struct {
 	hasFailed   bool      // a unit has failed since the request, and was restarted
 	present     string    // the state that keeps the operation waiting
 	cause       string    // the cause of present
+	culprit     int       // the task number of the unit in that state
 
 	result string // the text to print; empty until the operation is over
 	err    error
@@ -157,7 +158,7 @@ func (op *operation) judge(status restapi.ConnectorStatus, now time.Time) (reach
 		}
 		reached = false
 		if rank := slices.Index(states, u.state); fresh && rank < worst {
-			worst, op.present, op.cause = rank, u.state, cluster.CauseIn(u.trace)
+			worst, op.present, op.cause, op.culprit = rank, u.state, cluster.CauseIn(u.trace), u.Task
 		} else if !fresh && u.Run == "" && u.state == failed && worst == len(states) {
 			op.present, op.cause = failed, cluster.CauseIn(u.trace) // it may have failed again in the same way
 		}
@@ -176,7 +177,8 @@ func (op *operation) check(ctx context.Context, c *call, timedOut bool) error {
 	reached, hasFailed := op.judge(status, now)
 	switch {
 	case hasFailed:
-		op.finish(trouble, "FAILED after %s: %s", now.Sub(op.begun).Round(100*time.Millisecond), op.cause)
+		took := now.Sub(op.begun).Round(100 * time.Millisecond)
+		op.finish(trouble, "FAILED after %s: %s", took, cmp.Or(c.failureOf(ctx, op.name, op.culprit), op.cause))
 		return nil
 	case !reached:
 		op.steadySince = time.Time{}
@@ -196,6 +198,20 @@ func (op *operation) check(ctx context.Context, c *call, timedOut bool) error {
 		op.finish(trouble, "still %s after %s%s", op.present, now.Sub(op.begun).Round(time.Second), op.cause)
 	}
 	return nil
+}
+
+// failureOf returns the diagnosed cause of a unit's failure, which says more than its trace. It is "" if unknown.
+func (c *client) failureOf(ctx context.Context, name string, task int) string {
+	e, err := c.explain(ctx, name)
+	if err != nil {
+		return ""
+	}
+	for _, r := range e.Reasons {
+		if r.State == failed && *cmp.Or(r.Task, new(instance)) == task {
+			return r.What
+		}
+	}
+	return ""
 }
 
 func (op *operation) finish(err error, format string, args ...any) {

@@ -95,6 +95,7 @@ value.converter: org.apache.kafka.connect.storage.StringConverter
 	// Whichever node responds, it judges the tasks of the new configuration.
 	for _, n := range c.Nodes {
 		run(2, `changed; FAILED after .*no/`+n.ID, "set", "TOPIC-broken", "file="+dir+"/no/"+n.ID, "--to", n.URL)
+		run(2, `restarted; FAILED after`, "restart", "TOPIC-broken", "--to", n.URL)
 		run(0, `changed; RUNNING after`, "set", "TOPIC-broken", "file="+dir+"/fixed", "--to", n.URL)
 	}
 	run(0, `changed +batch.size from 127.0.0.1`, "events", "TOPIC-source")
