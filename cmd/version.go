@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -11,14 +12,17 @@ import (
 	"github.com/troupeio/troupe/connectors"
 )
 
-// Set by the Makefile; builds without it have them from Go, see [built].
-var version, commit string
+// version is Troupe's one version number. The commit distinguishes builds of the same version.
+const version = connectors.TroupeVersion
+
+// commit is set by the Makefile. Other builds take it from [builtCommit].
+var commit string
 
 func init() {
-	if info, ok := debug.ReadBuildInfo(); ok && version == "" {
-		version, commit = built(info)
+	if info, ok := debug.ReadBuildInfo(); ok && commit == "" {
+		commit = builtCommit(info)
 	}
-	version, commit = orElse(version, "dev"), orElse(commit, "unknown")
+	commit = cmp.Or(commit, "unknown")
 }
 
 func versionCommand() *cobra.Command {
@@ -35,14 +39,14 @@ func versionCommand() *cobra.Command {
 
 const module = "github.com/troupeio/troupe"
 
-// built returns the version and the commit that Go has noted in a program: of the module
-// itself, or of the one that a program with plugins of its own was built with.
-func built(info *debug.BuildInfo) (version, commit string) {
+// builtCommit returns the commit of Troupe that Go recorded in a program, which may be one with its own plugins.
+// It returns "" if there is none.
+func builtCommit(info *debug.BuildInfo) string {
 	m := info.Main
 	if m.Path == module {
 		for _, s := range info.Settings {
 			if s.Key == "vcs.revision" {
-				commit = s.Value
+				return s.Value
 			}
 		}
 	}
@@ -51,19 +55,10 @@ func built(info *debug.BuildInfo) (version, commit string) {
 			m = *d
 		}
 	}
-	// The last one is that of a replace directive.
-	if m.Path != module || m.Version == "(devel)" || strings.HasPrefix(m.Version, "v0.0.0-00010101000000") {
-		return "", commit
+	// A pseudo-version ends with the commit. A replace directive has one that consists of zeros.
+	parts := strings.Split(strings.TrimSuffix(m.Version, "+dirty"), "-")
+	if m.Path != module || len(parts) < 3 || strings.HasPrefix(m.Version, "v0.0.0-00010101000000") {
+		return ""
 	}
-	if parts := strings.Split(strings.TrimSuffix(m.Version, "+dirty"), "-"); commit == "" && len(parts) >= 3 {
-		commit = parts[len(parts)-1] // of a version that Go made for a commit without a tag
-	}
-	return m.Version, commit
-}
-
-func orElse(s, other string) string {
-	if s == "" {
-		return other
-	}
-	return s
+	return parts[len(parts)-1]
 }

@@ -39,6 +39,16 @@ func (c Choice) Fits(version string) bool {
 	return err == nil && (r.Contains(version) || version == KafkaVersion && slices.ContainsFunc(spokenBefore, r.Contains))
 }
 
+// formerVersions are the earlier values of [TroupeVersion].
+var formerVersions = []string{"0.1.0"}
+
+// Accepts reports whether the choice allows the version of p. A built-in plugin also matches its former
+// versions, so that a configuration that names one keeps working after an upgrade.
+func (c Choice) Accepts(p *Plugin) bool {
+	return c.Fits(p.Version) ||
+		p.Location == "" && p.Version == TroupeVersion && slices.ContainsFunc(formerVersions, c.Fits)
+}
+
 // PreferSetting decides which class runs where the program and plugin.path both have it. With the value jar,
 // the connector's own class runs from plugin.path. With native, the connector, its transforms and its
 // converters run natively where they can; a worker accepts this value too.
@@ -122,7 +132,7 @@ func (r *Registry) lacks(p *Plugin, config map[string]string) bool {
 func (r *Registry) NeedsJar(c Choice) bool {
 	for _, p := range r.byName[strings.TrimSpace(c.Name)] {
 		if len(c.Kinds) == 0 || slices.Contains(c.Kinds, p.Kind) {
-			return c.Jar || !c.Fits(p.Version) || r.lacks(p, c.Config)
+			return c.Jar || !c.Accepts(p) || r.lacks(p, c.Config)
 		}
 	}
 	return true
@@ -169,7 +179,7 @@ func (r *Registry) choose(c Choice) (p *Plugin, settled bool) {
 		candidates = slices.Concat(jars, own)
 	}
 	for _, p := range candidates {
-		if c.Fits(p.Version) {
+		if c.Accepts(p) {
 			return p, p.Location != "" || !jar && (f != nil || !mayYield)
 		}
 	}

@@ -23,8 +23,8 @@ mkdir "$tmp/released"
 git archive "$released" | tar x -C "$tmp/released"
 (cd "$tmp/released" && go run "$apidiff" -m -w "$tmp/export" "$module" 2>"$tmp/log") || fail
 go run "$apidiff" -m -incompatible "$tmp/export" "$module" 2>"$tmp/log" >"$tmp/diff" || fail
-# The version of the Kafka Connect that is spoken is meant to change.
-if grep -E "^- \./(codec|connectors)[/.:]" "$tmp/diff" | grep -v '^- \./connectors\.KafkaVersion: value changed'; then
+# The versions of Troupe and of the Kafka Connect that it implements are meant to change.
+if grep -E "^- \./(codec|connectors)[/.:]" "$tmp/diff" | grep -Ev '^- \./connectors\.(Kafka|Troupe)Version: value changed'; then
   echo "these are not what $released exported: keep the old names, and add new ones" >&2
   exit 1
 fi

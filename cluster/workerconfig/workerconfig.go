@@ -47,7 +47,8 @@ var troupeKeys = []configdef.Key{
 			"one on PATH. Not subject to config providers, like all plugin.host settings."},
 	{Name: "plugin.host.libs", Type: configdef.String, Default: nil, Importance: configdef.Medium, Group: "Troupe", Order: 9,
 		Doc: "The folder with Kafka's jars, which plugins need. The default is the first of lib/java next to " +
-			"the executable, $KAFKA_HOME/libs, /opt/kafka/libs and /usr/share/java/kafka that has them."},
+			"the executable, $KAFKA_HOME/libs, /usr/share/troupe/java, /opt/kafka/libs and " +
+			"/usr/share/java/kafka that has them."},
 	{Name: "plugin.host.isolation", Type: configdef.String, Default: "plugin", Importance: configdef.Medium, Group: "Troupe", Order: 10,
 		Doc: "Which plugins share a JVM: plugin for the connectors of one folder or jar, connector for none, " +
 			"node for all. A connector can override it.", Validator: configdef.OneOf("plugin", "connector", "node")},

@@ -22,7 +22,8 @@ type Plugin struct {
 	// Def declares the plugin's own settings; nil where it has none.
 	Def *configdef.Def
 
-	own *asked // nil: Def has its settings
+	own      *asked // nil: Def has its settings
+	location string // as in [connectors.Plugin]
 }
 
 // Plugins finds the plugins that configurations name.
@@ -42,7 +43,7 @@ type registry struct {
 }
 
 func (r registry) describe(p *connectors.Plugin) Plugin {
-	out := Plugin{Class: p.Class, Kind: p.Kind, Version: p.Version}
+	out := Plugin{Class: p.Class, Kind: p.Kind, Version: p.Version, location: p.Location}
 	switch {
 	case p.Def != nil:
 		out.Def = p.Def()
@@ -235,7 +236,8 @@ func (c catalog) checkVersion(p Plugin, version *string) error {
 		return nil
 	}
 	r, err := parseVersionRange(*version)
-	if err != nil || *version != "" && (connectors.Choice{Version: *version}).Fits(p.Version) {
+	installed := &connectors.Plugin{Version: p.Version, Location: p.location}
+	if err != nil || *version != "" && (connectors.Choice{Version: *version}).Accepts(installed) {
 		return err
 	}
 	return configdef.Errorf("Plugin %s not found that matches the version range %s, available versions: [%s]",

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/testrig/jartest"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
@@ -51,7 +52,7 @@ func TestJavaChoice(t *testing.T) {
 	}
 	w.Put(name+"-own", config("jdbc:sqlite:"+db))
 	w.WaitState(name+"-own", "RUNNING")
-	if got := w.Request(200, "GET", harness.ConnectorPath(name+"-own")+"/status", nil); !strings.Contains(got, `"version":"0.1.0"`) {
+	if got := w.Request(200, "GET", harness.ConnectorPath(name+"-own")+"/status", nil); !strings.Contains(got, `"version":"`+connectors.TroupeVersion+`"`) {
 		t.Errorf("what Troupe can do itself is done by %s", got)
 	}
 	w.Shutdown()

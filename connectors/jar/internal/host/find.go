@@ -82,7 +82,7 @@ func libFolders(setting string) []string {
 		out = append(out, filepath.Join(home, "libs"))
 	}
 	if runtime.GOOS != "windows" {
-		out = append(out, "/opt/kafka/libs", "/usr/share/java/kafka")
+		out = append(out, "/usr/share/troupe/java", "/opt/kafka/libs", "/usr/share/java/kafka")
 	}
 	return out
 }
