@@ -29,6 +29,7 @@ const exitGaveUp = 1
 func (p *process) wait(ctx context.Context) error {
 	p.notify(serviceReady)
 	defer p.notify(serviceStopping)
+	defer p.feedWatchdog(ctx, p.responds)()
 	memory.ForgetProgram() // before the tasks' buffers come on top
 	begun := time.NewTimer(startedFor)
 	defer begun.Stop()

@@ -5,11 +5,11 @@ import (
 	"os"
 )
 
-// What a service manager is told (systemd's sd_notify protocol): that a start has
-// succeeded, and that an end has begun.
+// The states of systemd's sd_notify protocol.
 const (
 	serviceReady    = "READY=1"
 	serviceStopping = "STOPPING=1"
+	serviceAlive    = "WATCHDOG=1"
 )
 
 // notify tells the service manager of a state, if there is one that wants to know: it

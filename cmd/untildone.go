@@ -124,6 +124,7 @@ var reminders = retry.Backoff{Initial: time.Minute, Max: math.MaxInt64}
 func (p *process) untilDone(ctx context.Context, work *finish.Watch, log *account) error {
 	p.notify(serviceReady)
 	defer p.notify(serviceStopping)
+	defer p.feedWatchdog(ctx, p.responds)()
 	reminded := 0
 	word := time.NewTimer(reminders.Delay(reminded))
 	defer word.Stop()
