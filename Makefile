@@ -1,9 +1,8 @@
 # `make` alone builds bin/troupe. CONTRIBUTING.md describes the other targets.
 SHELL := /bin/bash
 GO ?= go
-VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 COMMIT := $(shell git rev-parse --short=16 HEAD 2>/dev/null || echo unknown)
-LDFLAGS := -s -w -X github.com/troupeio/troupe/cmd.version=$(VERSION) -X github.com/troupeio/troupe/cmd.commit=$(COMMIT)
+LDFLAGS := -s -w -X github.com/troupeio/troupe/cmd.commit=$(COMMIT)
 # The program, the tests and the linter use the same flags, so that they share the build cache.
 # Without gRPC's debug pages, which nothing serves, the linker can drop unused methods: 7 MB.
 TAGS := grpcnotrace
@@ -11,11 +10,11 @@ export CGO_ENABLED := 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -tags=$(TAGS)
 
 # The parts of `make proofs`, the shorter ones first.
-PROOFS := cross bench-quick golden-smt golden-debezium golden-converters databases seeds races bounds older-kafka partitions \
+PROOFS := cross bench-quick golden-smt golden-debezium golden-converters databases packages seeds races bounds older-kafka partitions \
   storms kills brokers copies once-kills plugin-kills plugins chains iceberg fuzz chaos-cluster chaos
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 
-.PHONY: build run kafka-jars test test-integration test-race proofs list-proofs $(PROOFS) servers mongodb \
+.PHONY: build run kafka-jars dist dist-deb test test-integration test-race proofs list-proofs $(PROOFS) servers mongodb \
   bench lint api vulncheck fmt docs pictures host-jar clean
 
 build:
@@ -27,8 +26,16 @@ run: build
 
 # What Java plugins need of Apache Kafka, beside the program, where it finds it. Needs Maven.
 kafka-jars:
-	mkdir -p bin/lib/java
-	cp "$$(scripts/fetch-plugin.sh org.apache.kafka:connect-json:4.1.0:needs org.apache.kafka:connect-transforms:4.1.0)"/*/*.jar bin/lib/java
+	packaging/kafka-jars.sh bin/lib/java
+
+# Archives, packages, images, SBOMs and checksums for PLATFORMS, in dist/. Needs Debian or Ubuntu.
+dist: build
+	@scripts/test-deps.sh dist
+	LDFLAGS='$(LDFLAGS)' packaging/dist.sh all $(PLATFORMS)
+
+# Only the deb for this machine. Needs only Go.
+dist-deb: build
+	LDFLAGS='$(LDFLAGS)' packaging/dist.sh deb linux/$$($(GO) env GOHOSTARCH)
 
 test: build
 	@scripts/test.sh unit
@@ -71,7 +78,7 @@ races:
 
 # The end-to-end tests in their long forms, with their bounds on wall time.
 bounds: build
-	$(PROOF) -skip '^Test(DatabaseCopiesLong|UnfriendlyServers|PluginKillsLong|ChainsBeside.*|Iceberg|Published.*)$$' $$($(GO) list ./cmd/e2e/... | grep -v /proofs)
+	$(PROOF) -skip '^Test(DatabaseCopiesLong|UnfriendlyServers|PluginKillsLong|ChainsBeside.*|Iceberg|Published.*)$$' $$($(GO) list ./cmd/e2e/... | grep -v -e /proofs -e /packages)
 
 # The network between real nodes is cut, delayed and made lossy. Needs root.
 partitions: build
@@ -116,6 +123,11 @@ once-kills: build
 # The JDBC connectors' main scenarios, on servers with unfriendly but legal settings and behind PgBouncer.
 databases: build
 	$(PROOF) -v -run '^TestUnfriendlyServers$$' ./cmd/e2e/db
+
+# The deb is installed, run under systemd, upgraded and removed in a container, and the images run. Needs root.
+packages: build
+	@scripts/test-deps.sh dist packages
+	$(PROOF) -v ./cmd/e2e/packages
 
 # Two databases copy a million rows each to the other, while nodes, servers and connections end.
 copies: build
@@ -195,4 +207,4 @@ host-jar:
 	scripts/host-jar.sh
 
 clean:
-	rm -rf bin bench/out
+	rm -rf bin dist bench/out

@@ -29,7 +29,7 @@ const (
 	exitStart     = 2 // the worker could not be prepared or started
 	exitConnector = 3 // a connector of the command line could not be created
 	// exitNamesake: another process has this node's node.id. To start it again would change
-	// nothing, so that examples/systemd has the code in RestartPreventExitStatus.
+	// nothing, so that the systemd unit has the code in RestartPreventExitStatus.
 	exitNamesake = 4
 	// Of --until-done: something failed that somebody has to look at; the work was not done in
 	// time or the worker was told to stop, so that the next run goes on with it.

@@ -2,7 +2,7 @@
 # Installs what the integration tests need and is missing. It starts no service: the tests start their
 # own servers.
 #
-#   scripts/test-deps.sh [PART...]     the default is every part but the last three
+#   scripts/test-deps.sh [PART...]     the default is every part but the last five
 #
 #   kafka        JDK 17, Maven, and the jars of Apache Kafka and AvroData
 #   postgresql   Debian's PostgreSQL
@@ -17,6 +17,8 @@
 #   clients      kcat and sqlite3, which the quick start uses
 #   mongodb      MongoDB from conda-forge, for the proofs
 #   older-kafka  the brokers of Apache Kafka 3.9 and 2.8, for the proofs
+#   dist         the tools of make dist: JDK 17, Maven, umoci and zip
+#   packages     systemd, its container tool, rpm and a validator of Kubernetes manifests, for the proofs
 #   gate         shellcheck, and the C compiler that the race detector needs
 #
 # Debian's packages need root or sudo. Root's MySQL goes into /opt/troupe, and everything else into Troupe's
@@ -29,9 +31,11 @@ mysql_version=8.4.2
 mongodb_version=8.0.23
 older_kafka_versions=(3.9.1 2.8.2) # as in internal/testrig/kafkatest
 python_modules=(fastavro==1.12.1 jsonschema==4.25.1 protobuf==6.33.0)
+validator=kubernetes-validate==1.34.1
 
 cache="${TROUPE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/troupe}"
 venv="$cache/python"
+validator_dir="$cache/kubernetes-validate"
 mongodb_dir="$cache/mongodb-$mongodb_version"
 mysql_dir="$cache/mysql-$mysql_version"
 if [ "$(id -u)" = 0 ]; then
@@ -41,7 +45,7 @@ fi
 
 all=(kafka postgresql pgbouncer mariadb mysql chromium nginx iproute2 python node clients)
 [ $# -gt 0 ] || set -- "${all[@]}"
-all+=(mongodb older-kafka gate)
+all+=(mongodb older-kafka dist packages gate)
 for part; do
   if [[ " ${all[*]} " != *" $part "* ]]; then
     echo "test-deps: unknown part $part; the parts are: ${all[*]}" >&2
@@ -100,6 +104,16 @@ missing_packages() {
     clients)
       have kcat || echo kcat
       have sqlite3 || echo sqlite3
+      ;;
+    dist)
+      missing_packages kafka
+      have umoci || echo umoci
+      have zip || echo zip
+      ;;
+    packages)
+      missing_packages python
+      have systemd-nspawn || echo systemd systemd-container
+      have rpm || echo rpm
       ;;
     gate)
       have shellcheck || echo shellcheck
@@ -192,6 +206,12 @@ for part; do
       conda_install "mongodb=$mongodb_version" "$mongodb_dir" ||
       report "install conda-forge's package mongodb: put micromamba on PATH and run this script again," \
         "or name a mongod in TROUPE_TEST_MONGOD"
+    ;;
+  packages)
+    [ -x "$validator_dir/bin/kubernetes-validate" ] ||
+      { python3 -m venv --clear "$validator_dir" &&
+        "$validator_dir/bin/python3" -m pip install -q --disable-pip-version-check "$validator"; } ||
+      report "could not install the Python module $validator"
     ;;
   python) have_venv || install_venv || report "could not install the Python modules ${python_modules[*]}" ;;
   esac

@@ -344,18 +344,3 @@ func headings(text string) []string {
 	}
 	return out
 }
-
-// TestDocsUnit holds the page to the unit that it shows.
-func TestDocsUnit(t *testing.T) {
-	unit, err := os.ReadFile("examples/systemd/troupe.service")
-	if err != nil {
-		t.Fatal(err)
-	}
-	page, err := os.ReadFile("docs/install.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !strings.Contains(string(page), "```ini\n"+string(unit)+"```\n") {
-		t.Error("docs/install.md does not show examples/systemd/troupe.service as it is")
-	}
-}
