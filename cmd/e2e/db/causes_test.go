@@ -2,6 +2,7 @@ package db
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -57,11 +58,20 @@ func TestCausesOfDatabases(t *testing.T) {
 			return ""
 		})
 	}
+	traced := func(text string) {
+		t.Helper()
+		harness.Eventually(t, func() string {
+			if traces := w.Status("in").Traces(); !strings.Contains(traces, text) {
+				return "the source's traces are " + traces
+			}
+			return ""
+		})
+	}
 	copied(1)
 
 	execute("ALTER ROLE " + user + " NOLOGIN")
 	execute("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '" + user + "'")
-	w.WaitTrace("in", "RUNNING RUNNING", "Waiting: PostgreSQL at ", " refuses the login: role ")
+	traced(fmt.Sprintf("Waiting: PostgreSQL at 127.0.0.1:%d refuses the login: role ", server.Port))
 	execute("ALTER ROLE " + user + " LOGIN; INSERT INTO orders VALUES (2)")
 	copied(2)
 
@@ -82,13 +92,8 @@ func TestCausesOfDatabases(t *testing.T) {
 		t.Errorf("the refusal is %s", refusal)
 	}
 	w.Request(204, "POST", "/connectors/in/tasks/0/restart", nil)
-	w.WaitTrace("in", "RUNNING RUNNING", "Waiting: "+reference)
+	traced("Waiting: " + reference)
 	w.Request(202, "POST", "/connectors/in/restart?includeTasks=true", nil)
-	harness.Eventually(t, func() string {
-		if trace := w.Status("in").Connector.Trace; !strings.Contains(trace, "Exception: "+reference) {
-			return "the connector's trace is " + trace
-		}
-		return ""
-	})
+	traced("Exception: " + reference)
 	w.Shutdown()
 }
