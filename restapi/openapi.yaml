@@ -860,7 +860,7 @@ paths:
       tags:
       - connectors
       summary: The dead letters of a connector
-      description: The records of its dead letter queue, the newest first. Values are shown by their form, each letter as x and each digit as 9, unless the connector has errors.deadletterqueue.preview=text.
+      description: The records of its dead letter queue, the newest first. Values are masked, and field names are kept, unless the connector has errors.deadletterqueue.preview=text.
       parameters:
       - name: limit
         in: query

@@ -82,6 +82,9 @@ func TestMismatch(t *testing.T) {
 				!strings.HasPrefix(rest, row.cause) {
 				t.Errorf("the cause is %s", cause)
 			}
+			if value := string(poison.Report.Raw.Value); len(value) > 3 && strings.Contains(poison.Explain(), value) {
+				t.Errorf("the advice, which viewers see, quotes the record: %s", poison.Explain())
+			}
 			if row.cure == "" {
 				if a.Cause != advice.BadRecord || len(a.Cures) > 0 || strings.Contains(poison.Explain(), "converter=") {
 					t.Errorf("the advice is %+v: %s", a, poison.Explain())

@@ -71,7 +71,7 @@ func TestDeadLetterLoop(t *testing.T) {
 	if one := l.Letters[0]; one.ID != name+"-0@59" || *one.Value != "xxx 99" || one.Stage != "VALUE_CONVERTER" || one.Tries != 1 || l.Next == nil {
 		t.Errorf("the newest letter is %+v", one)
 	}
-	if message := l.Letters[0].Message; !strings.Contains(message, "serialization error: not valid JSON: column 1") {
+	if message := l.Letters[0].Message; !strings.Contains(message, "plain text, unlike other records: not valid JSON: column 1") {
 		t.Errorf("the letter's cause is %q", message)
 	}
 	replay := func(n *harness.Node, body map[string]any) cluster.ReplayAnswer {
@@ -265,21 +265,27 @@ func TestDeadLetterTimestamp(t *testing.T) {
 	}
 	for _, mode := range []string{"auto", "record", "other"} {
 		name := topic + "-" + mode
-		w.Put(name, harness.FileSink(name, filepath.Join(t.TempDir(), "out"), topic,
+		config := harness.FileSink(name, filepath.Join(t.TempDir(), "out"), topic,
 			"value.converter", harness.JSONConverter, "errors.tolerance", "all",
 			"errors.deadletterqueue.topic.name", name, "errors.deadletterqueue.topic.replication.factor", "1",
-			"errors.deadletterqueue.timestamp", mode))
+			"errors.deadletterqueue.timestamp", mode)
+		if mode != "other" {
+			w.Put(name, config)
+			continue
+		}
+		for path, status := range map[string]int{harness.ConnectorPath(name) + "/config": 400,
+			"/connector-plugins/FileStreamSinkConnector/config/validate": 200} {
+			const want = "Invalid value other for configuration errors.deadletterqueue.timestamp"
+			if response := w.Request(status, "PUT", path, config); !strings.Contains(response, want) {
+				t.Errorf("%s does not name the setting: %s", path, response)
+			}
+		}
 	}
 	if at := harness.NewTopicReader(t, addr, topic+"-auto").Await(1)[0].Timestamp; at.Before(begun) {
 		t.Errorf("with auto, the letter has the timestamp %s", at)
 	}
 	if at := harness.NewTopicReader(t, addr, topic+"-record").Await(1)[0].Timestamp; !at.Equal(old) {
 		t.Errorf("with record, the letter has the timestamp %s, want %s", at, old)
-	}
-	w.WaitState(topic+"-other", "RUNNING FAILED")
-	status := w.Request(200, "GET", harness.ConnectorPath(topic+"-other")+"/status", nil)
-	if !strings.Contains(status, "errors.deadletterqueue.timestamp") {
-		t.Errorf("the status does not name the setting: %s", status)
 	}
 }
 

@@ -30,7 +30,7 @@ func TestWhy(t *testing.T) {
 		config map[string]string
 		want   string // of the answer
 	}{
-		{"folder", harness.FileSink("", filepath.Join(dir, "no", "out"), topic), `FAILED(?s).*no/out.*no such file or directory.*do .*correct it`},
+		{"folder", harness.FileSink("", filepath.Join(dir, "no", "out"), topic), `FAILED(?s).*no/out.*no such file or directory.*do .*[Cc]orrect`},
 		{"transform", sink("transforms", "t", "transforms.t.type", "org.apache.kafka.connect.transforms.Cast$Value", "transforms.t.spec", "int8"), `FAILED(?s).*setting +transforms\.t\n.*record +record TOPIC-0@0\n.*value +xx xxxx\n.*do .*errors.tolerance=all`},
 		{"converter", sink("value.converter", harness.JSONConverter), `FAILED(?s).*stage +VALUE_CONVERTER.*setting +value\.converter\n.*record TOPIC-0@0`},
 		{"topic", harness.FileSink("", filepath.Join(dir, "out"), topic+"-missing", "consumer.override.allow.auto.create.topics", "false"), `WAITING(?s).*topic TOPIC-missing.*does not exist`},
