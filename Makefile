@@ -194,13 +194,14 @@ vulncheck:
 
 fmt:
 	gofmt -w $$(git ls-files '*.go')
+	scripts/web.sh fmt
 
 docs:
 	TROUPE_WRITE_DOCS=1 $(GO) test -run 'TestDocs|TestRESTDocs' ./...
 
 # The pictures of docs/web-ui.md, and the page's speed with 1,000 connectors. Needs Chromium.
 pictures: build
-	TROUPE_WRITE_DOCS=1 $(PROOF) -v -run '^TestPage(Many)?$$' ./cmd/e2e/page
+	TROUPE_WRITE_DOCS=1 $(PROOF) -v -run '^TestPage(Many|Pictures)$$' ./cmd/e2e/page
 
 # The Java host of plugins, which is embedded. Needs a JDK 17.
 host-jar:

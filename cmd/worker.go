@@ -120,7 +120,7 @@ func (p *process) startREST(ctx context.Context, l loaded, alone bool, logs *tel
 	o := l.rest
 	o.Watch = p.gate.Watch
 	o.Herder, o.Plugins, o.Loggers, o.Log = p.gate.API, p.plugins, loggers{logs, &p.jars}, logs.Logger(telemetry.LogREST)
-	o.Logs = func(after time.Time, level, connector string) any { return logs.Recent(after, level, connector) }
+	o.Logs = logs.Recent
 	o.AccessLog, o.ServerHeader = logs.Logger(telemetry.LogREST+".requests"), "Troupe/"+version
 	if l.Values.Bool("rest.metrics.enable") {
 		o.Metrics = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -3,11 +3,11 @@ package restapi
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"strings"
 	"time"
 
+	"github.com/troupeio/troupe/actors/telemetry"
 	"github.com/troupeio/troupe/cluster"
 )
 
@@ -47,8 +47,9 @@ func levelOf(l LoggerLevel) LoggerStatus {
 type logAPI struct {
 	runner  *runner
 	loggers Loggers
-	logs    func(after time.Time, level, connector string) any
-	herder  func(context.Context) (cluster.API, error) // sets a level on all nodes
+	logs    func(after time.Time, level, connector string) []telemetry.LogLine
+	herder  func(context.Context) (cluster.API, error)   // sets a level on all nodes
+	nodes   func(context.Context) (cluster.Nodes, error) // nil without a cluster
 }
 
 func (a *logAPI) listLoggers(w http.ResponseWriter, _ *request) {
@@ -118,20 +119,29 @@ func (a *logAPI) setLogger(w http.ResponseWriter, r *request) {
 	})
 }
 
-// log answers GET /logs: what this node has logged.
+// log serves GET /logs: the lines that this node has logged.
 func (a *logAPI) log(w http.ResponseWriter, r *request) {
+	lines, err := a.ownLines(r)
+	if err != nil {
+		fail(w, err)
+		return
+	}
+	writeJSON(w, http.StatusOK, lines)
+}
+
+// ownLines returns the lines of this node's log that the request's query selects.
+func (a *logAPI) ownLines(r *request) ([]telemetry.LogLine, error) {
 	after := time.Time{}
 	if s := r.query.Get("after"); s != "" {
 		var err error
 		if after, err = time.Parse(time.RFC3339Nano, s); err != nil {
-			writeError(w, http.StatusBadRequest, fmt.Sprintf("after is %q; a time such as 2026-12-18T03:00:00Z is expected", s))
-			return
+			return nil, cluster.Errorf(http.StatusBadRequest,
+				"after is %q; a time such as 2026-12-18T03:00:00Z is expected", s)
 		}
 	}
 	if s := r.query.Get("level"); s != "" && !levels[strings.ToUpper(s)] {
-		writeError(w, http.StatusBadRequest,
-			fmt.Sprintf("level is %q; ALL, TRACE, DEBUG, INFO, WARN, ERROR, FATAL or OFF is expected", s))
-		return
+		return nil, cluster.Errorf(http.StatusBadRequest,
+			"level is %q; ALL, TRACE, DEBUG, INFO, WARN, ERROR, FATAL or OFF is expected", s)
 	}
-	writeJSON(w, http.StatusOK, a.logs(after, r.query.Get("level"), r.query.Get("connector")))
+	return a.logs(after, r.query.Get("level"), r.query.Get("connector")), nil
 }

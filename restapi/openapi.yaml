@@ -1478,6 +1478,41 @@ paths:
       summary: A file of the page
       responses:
         '200': {description: The file.}
+  /ui/{folder}/{file}:
+    parameters:
+    - {name: folder, in: path, required: true, schema: {type: string}}
+    - {name: file, in: path, required: true, schema: {type: string}}
+    get:
+      operationId: getPageFolderFile
+      tags: [worker]
+      summary: A file in a folder of the web UI
+      responses:
+        '200': {description: The file.}
+  /cluster/logs:
+    get:
+      operationId: getClusterLogs
+      tags: [worker]
+      summary: The log lines of all nodes
+      description: The newest 1,000 lines of GET /logs on all nodes. It also works on a standalone worker.
+      parameters:
+      - {name: after, in: query, description: Only lines after this time., schema: {type: string, format: date-time}}
+      - {name: level, in: query, description: Only lines from this level on., schema: {type: string, default: INFO}}
+      - {name: connector, in: query, description: Only lines of this connector., schema: {type: string}}
+      responses:
+        '200':
+          description: The lines, oldest first, and the nodes that did not respond within 2 seconds.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [lines, silent_nodes]
+                properties:
+                  lines: {type: array, items: {$ref: '#/components/schemas/LogLine'}}
+                  silent_nodes: {type: array, items: {type: string}}
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
   /logs:
     get:
       operationId: getLogs

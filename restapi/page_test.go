@@ -18,7 +18,11 @@ func TestPageFiles(t *testing.T) {
 		t.Errorf("without the setting: %d %s", w.Code, w.Body)
 	}
 	h := handlerOf(Options{Page: true})
-	for path, want := range map[string]int{"/ui": 302, "/ui/": 200, "/ui/app.js": 200, "/ui/none.js": 404, "/ui/..%2Fopenapi.yaml": 404, "/ui/.": 404} {
+	for path, want := range map[string]int{
+		"/ui": 302, "/ui/": 200, "/ui/app.js": 200, "/ui/api/rest.js": 200, "/ui/vendor/uplot.LICENSE": 200,
+		"/ui/none.js": 404, "/ui/..%2Fopenapi.yaml": 404, "/ui/.": 404, "/ui/api": 404, "/ui/../app.js": 404,
+		"/ui/.tools/package.json": 404,
+	} {
 		w := ask(h, "GET", path, "")
 		if w.Code != want {
 			t.Errorf("%s: %d, want %d", path, w.Code, want)
@@ -31,6 +35,31 @@ func TestPageFiles(t *testing.T) {
 		}
 		if again := ask(h, "GET", path, "", "If-None-Match", w.Header().Get("ETag")); again.Code != 304 {
 			t.Errorf("%s again: %d", path, again.Code)
+		}
+	}
+}
+
+type rootHerder struct{ cluster.API }
+
+func (rootHerder) Server(context.Context) (s cluster.ServerInfo, _ error) { return s, nil }
+
+func TestRootLeadsOnlyBrowsersToPage(t *testing.T) {
+	browser := []string{"Accept", "text/html,application/xhtml+xml,*/*;q=0.8", "Upgrade-Insecure-Requests", "1"}
+	for _, c := range []struct {
+		client   string
+		page     bool
+		headers  []string
+		redirect bool
+	}{
+		{"a browser", true, browser, true},
+		{"a browser without the web UI", false, browser, false},
+		{"curl", true, []string{"Accept", "*/*"}, false},
+		{"Java", true, []string{"Accept", "text/html, image/gif, image/jpeg, *; q=.2, */*; q=.2"}, false},
+	} {
+		w := ask(handlerOf(Options{Page: c.page, Herder: herderOf(rootHerder{})}), "GET", "/", "", c.headers...)
+		redirected := w.Code == http.StatusFound && w.Header().Get("Location") == "ui/"
+		if redirected != c.redirect || !redirected && !strings.Contains(w.Body.String(), "kafka_cluster_id") {
+			t.Errorf("%s: %d %s", c.client, w.Code, w.Body)
 		}
 	}
 }

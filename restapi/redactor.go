@@ -211,6 +211,8 @@ func (v *redactor) clusterView(view *map[string]json.RawMessage) {
 
 func (v *redactor) logLines(lines *[]telemetry.LogLine) { keep(lines, v.logLine) }
 
+func (v *redactor) clusterLog(log *ClusterLog) { v.logLines(&log.Lines) }
+
 // logLine redacts a line of the log, and reports whether the user may see it. Lines of the node itself can describe
 // any connector, so only admins see them.
 func (v *redactor) logLine(l *telemetry.LogLine) bool {

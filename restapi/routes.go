@@ -34,7 +34,7 @@ func newAPI(serving context.Context, o Options, sign *signer, forward *forwarder
 		plugins: &pluginAPI{runner: run, plugins: o.Plugins},
 		watch:   watch,
 		cluster: &clusterAPI{runner: run, nodes: o.Nodes, signer: sign, watch: watch, standalone: o.Standalone},
-		logs:    &logAPI{runner: run, loggers: o.Loggers, logs: o.Logs, herder: o.Herder},
+		logs:    &logAPI{runner: run, loggers: o.Loggers, logs: o.Logs, herder: o.Herder, nodes: o.Nodes},
 		metrics: o.Metrics,
 		hasPage: o.Page,
 
@@ -60,7 +60,7 @@ func (a *api) routes() []route {
 	anyViewer := func(h handler) endpoint { return filtered(access.Viewer, h) }
 	hide, guard := a.redaction, a.guard
 	rs := []route{
-		get("/", anyViewer(a.herder.root)),
+		get("/", anyViewer(a.orPage(a.herder.root))),
 		get("/health", anyViewer(a.herder.health)),
 		get("/health/ready", anyViewer(a.herder.ready)),
 		get("/whoami", signedIn(a.whoami)),
@@ -115,6 +115,7 @@ func (a *api) routes() []route {
 		get("/cluster", anyViewer(redacted(hide, a.cluster.view, (*redactor).clusterView))),
 		get("/cluster/tasks", anyViewer(redacted(hide, a.watch.ownTasks, (*redactor).reports))),
 		get("/logs", anyViewer(redacted(hide, a.logs.log, (*redactor).logLines))),
+		get("/cluster/logs", anyViewer(redacted(hide, a.logs.clusterLog, (*redactor).clusterLog))),
 		get("/errors", anyViewer(redacted(hide, a.watch.recentErrors, (*redactor).recentErrors))),
 		other("/events", "text/event-stream", anyViewer(a.watch.stream)),
 		{pattern: "/cluster/acks", body: []string{mPost}, methods: endpoints{mPost: admin(a.cluster.acknowledge)}},
@@ -123,6 +124,7 @@ func (a *api) routes() []route {
 		other("/openapi.yaml", "application/yaml", signedIn(a.openAPI)),
 		other("/ui", "text/html", signedIn(a.page)),
 		other("/ui/{file}", "*/*", signedIn(a.page)),
+		other("/ui/{folder}/{file}", "*/*", signedIn(a.page)),
 	}
 	if a.metrics != nil {
 		rs = append(rs, other("/metrics", "text/plain", anyViewer(a.serveMetrics)))

@@ -23,10 +23,10 @@ import (
 // "public" needs no login.
 var expectedRoles = map[string][]string{
 	"public": {},
-	"none":   {"GET /whoami", "GET /openapi.yaml", "GET /ui", "GET /ui/{file}"},
+	"none":   {"GET /whoami", "GET /openapi.yaml", "GET /ui", "GET /ui/{file}", "GET /ui/{folder}/{file}"},
 	"viewer": {
 		"GET /", "GET /health", "GET /health/ready", "GET /metrics", "GET /connectors", "GET /cluster",
-		"GET /cluster/tasks", "GET /logs", "GET /errors", "GET /events",
+		"GET /cluster/tasks", "GET /logs", "GET /cluster/logs", "GET /errors", "GET /events",
 		"GET /connector-plugins", "GET /connector-plugins/{plugin}/config", "GET /plugins",
 		"GET /connectors/{connector}", "GET /connectors/{connector}/config", "GET /connectors/{connector}/status",
 		"GET /connectors/{connector}/tasks", "GET /connectors/{connector}/tasks/{task:int}/status",

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupeio/troupe/actors/telemetry"
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/auditlog"
 	"github.com/troupeio/troupe/cluster/store"
@@ -86,8 +87,8 @@ type Options struct {
 	Plugins Plugins
 	Loggers Loggers
 	// Logs returns what this node has logged after a time, from a level on, of a connector or
-	// with "" of all, ready to be encoded.
-	Logs    func(after time.Time, level, connector string) any
+	// with "" of all.
+	Logs    func(after time.Time, level, connector string) []telemetry.LogLine
 	Metrics http.Handler
 
 	// Nodes is what only a cluster has; nil when there is none. It takes Keys.

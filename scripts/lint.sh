@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs gofmt, shellcheck and golangci-lint, which includes go vet.
+# Runs gofmt, shellcheck, the web UI's checks and golangci-lint, which includes go vet.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -14,6 +14,13 @@ if command -v shellcheck >/dev/null; then
   git ls-files -z '*.sh' .ci/run | xargs -0 shellcheck
 else
   echo "the scripts are not checked: install the package shellcheck" >&2
+  [ -z "${TROUPE_TEST_STRICT:-}" ]
+fi
+
+if command -v npm >/dev/null; then
+  scripts/web.sh lint
+else
+  echo "the web UI is not checked: install the packages nodejs and npm" >&2
   [ -z "${TROUPE_TEST_STRICT:-}" ]
 fi
 

@@ -19,7 +19,7 @@
 #   older-kafka  the brokers of Apache Kafka 3.9 and 2.8, for the proofs
 #   dist         the tools of make dist: JDK 17, Maven, umoci and zip
 #   packages     systemd, its container tool, rpm and a validator of Kubernetes manifests, for the proofs
-#   gate         shellcheck, and the C compiler that the race detector needs
+#   gate         shellcheck, the C compiler that the race detector needs, and the web UI's linters with Node.js
 #
 # Debian's packages need root or sudo. Root's MySQL goes into /opt/troupe, and everything else into Troupe's
 # cache, which TROUPE_CACHE moves.
@@ -76,6 +76,7 @@ have_mysql() {
 
 # missing_packages prints the Debian packages that the given parts still need.
 missing_packages() {
+  local part
   for part; do
     case $part in
     kafka | older-kafka)
@@ -118,6 +119,7 @@ missing_packages() {
     gate)
       have shellcheck || echo shellcheck
       have cc || echo gcc libc6-dev
+      missing_packages node
       ;;
     esac
   done
@@ -213,6 +215,7 @@ for part; do
         "$validator_dir/bin/python3" -m pip install -q --disable-pip-version-check "$validator"; } ||
       report "could not install the Python module $validator"
     ;;
+  gate) scripts/web.sh install || report "could not install the web UI's linters" ;;
   python) have_venv || install_venv || report "could not install the Python modules ${python_modules[*]}" ;;
   esac
 done

@@ -34,17 +34,12 @@ func TestPageMany(t *testing.T) {
 	}
 	w := harness.Launch(t, "standalone", harness.DistributedProps(t, harness.EmbeddedBroker(t), "offset.storage.file.filename", filepath.Join(dir, "offsets"), "rest.ui.enable", "true",
 		"rest.extension.classes", restapi.BasicAuthExtension, "rest.basic.auth.credentials.file", harness.WriteProps(t, map[string]string{"alice": "secret"})), files...)
-	harness.Eventually(t, func() string {
-		if code, _, err := w.Try("GET", "/ui/", nil); code != 401 {
-			return fmt.Sprint("without a password: ", code, " ", err)
-		}
-		return ""
-	})
+	waitForLoginPrompt(t, w)
 	b.LogIn("alice", "secret")
 	b.Open(w.URL + "/ui/#/nodes")
 	b.See("main", "runs alone")
 	b.Click("Connectors")
-	b.See(".tiles", shown+`\s+connectors.*`+shown+`\s+tasks`)
+	b.See(".tiles", `^All\s+`+shown+`\s+`+shown+` tasks`)
 	b.See(".row", `RUNNING\s+c000`)
 
 	b.Open(w.URL + "/ui/?again")
@@ -74,4 +69,14 @@ func TestPageMany(t *testing.T) {
 	b.Click("Select all")
 	b.Click("Pause")
 	b.See("output", "Paused: 10 PAUSED")
+}
+
+// waitForLoginPrompt waits until a worker refuses a request without a password.
+func waitForLoginPrompt(t *testing.T, w *harness.Worker) {
+	harness.Eventually(t, func() string {
+		if code, _, err := w.Try("GET", "/ui/", nil); code != 401 {
+			return fmt.Sprint("without a password: ", code, " ", err)
+		}
+		return ""
+	})
 }

@@ -48,9 +48,9 @@ func TestPageMends(t *testing.T) {
 			b.Click("Connectors")
 			b.See(".row", `(FAILED|RESTARTING|WAITING|SKIPPING)\s+`+topic+k.name)
 			b.Click(topic + k.name)
-			b.See(".card", k.cause)
+			b.See(".diagnosis", k.cause)
 			if k.stage != "" {
-				b.See(".pipeline .FAILED", "^"+k.stage)
+				b.See(".pipeline .failed", "^"+k.stage)
 			}
 			b.Click("Edit")
 			b.Type("Find or add a setting", k.setting)

@@ -33,8 +33,6 @@ type tab struct {
 	waiting  map[int]chan message
 	problems []string
 	refused  []string // requests that failed
-	asked    []string // texts of dialogs
-	agree    bool
 	login    object
 }
 
@@ -180,8 +178,10 @@ func (c *tab) take(m message) {
 	case m.Method == "Runtime.exceptionThrown", p.Type == "error", p.Entry.Level == "error":
 		c.problems = append(c.problems, string(m.Params))
 	case m.Method == "Page.javascriptDialogOpening":
-		c.asked = append(c.asked, p.Message)
-		c.send("Page.handleJavaScriptDialog", object{"accept": c.agree})
+		if p.Type != "beforeunload" { // the web UI has its own dialogs
+			c.problems = append(c.problems, "a script opened a dialog: "+p.Message)
+		}
+		c.send("Page.handleJavaScriptDialog", object{"accept": true})
 	case m.Method == "Fetch.requestPaused":
 		c.send("Fetch.continueRequest", object{"requestId": p.RequestID})
 	case m.Method == "Fetch.authRequired":

@@ -77,8 +77,11 @@ func (b *Browser) Until(expression string, texts ...string) {
 // See waits until an element of a selector shows a text that matches a pattern.
 func (b *Browser) See(selector, pattern string) {
 	b.t.Helper()
-	b.Until(`[...document.querySelectorAll(%s)].some(e => new RegExp(%s, 's').test(e.innerText))`, selector, pattern)
+	b.Until(matching, selector, pattern)
 }
+
+// matching is a script that finds an element by a selector and a pattern of its text.
+const matching = `[...document.querySelectorAll(%s)].find(e => new RegExp(%s, 's').test(e.innerText))`
 
 // control is a script that finds a visible, enabled control by its text or label.
 const control = `[...document.querySelectorAll(%s)].find(e => !e.disabled && e.checkVisibility() && (e.ariaLabel || e.labels?.[0]?.innerText || e.innerText).trim() == %s)`
@@ -96,23 +99,37 @@ func (b *Browser) Click(name string) {
 	b.frame()
 }
 
-// Confirm presses a button that asks, answers, and returns the question.
+// Confirm presses a button that opens a dialog, confirms or cancels the dialog, and returns its text.
 func (b *Browser) Confirm(name string, agree bool) (question string) {
 	b.t.Helper()
-	b.mu.Lock()
-	b.asked, b.agree = nil, agree
-	b.mu.Unlock()
 	b.Click(name)
-	b.wait("a question", func() bool {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		if len(b.asked) > 0 {
-			question, b.agree = b.asked[0], false
-		}
-		return question != ""
-	})
+	b.Until(`document.querySelector('dialog[open]')`)
+	b.Eval(`document.querySelector('dialog[open]').innerText`, &question)
+	answer := "no"
+	if agree {
+		answer = "yes"
+	}
+	b.Eval(`document.querySelector('dialog[open] [data-answer=`+answer+`]').click()`, nil)
+	b.Until(`!document.querySelector('dialog')`)
 	b.frame()
 	return question
+}
+
+// Choose selects the option with the given text in the list of that name.
+func (b *Browser) Choose(name, option string) {
+	b.t.Helper()
+	b.Until(`(list => {
+		const option = [...list?.options ?? []].find(o => o.text == %s)
+		return option && (option.selected = true, list.dispatchEvent(new Event('change', {bubbles: true})))
+	})(`+control+`)`, option, "select", name)
+	b.frame()
+}
+
+// ClickOn clicks the first element of a selector whose text matches a pattern.
+func (b *Browser) ClickOn(selector, pattern string) {
+	b.t.Helper()
+	b.Until(`(e => e && (e.click(), true))(`+matching+`)`, selector, pattern)
+	b.frame()
 }
 
 // Type replaces the text of the field of that name.

@@ -1,0 +1,73 @@
+package page
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/troupeio/troupe/internal/testrig/browsertest"
+)
+
+const windowWidth, windowHeight = 1280, 800
+
+// violations is a script that returns the serious findings of axe-core. Its argument has more options.
+const violations = `axe.run({preload: false, resultTypes: ['violations'], %s}).then(result => result.violations
+	.filter(v => /serious|critical/.test(v.impact))
+	.map(v => v.id + ': ' + v.nodes[0].html + ' ' + v.nodes[0].failureSummary))`
+
+// inspect checks the current view with axe-core in both color schemes, and at the width of a phone.
+// If picture is a name, `make pictures` keeps the view for the docs.
+func inspect(t *testing.T, b *browsertest.Browser, picture string) {
+	t.Helper()
+	var loaded bool
+	if b.Eval("!!window.axe", &loaded); !loaded {
+		axe, err := os.ReadFile("testdata/axe/axe.min.js")
+		if err != nil {
+			t.Fatal(err)
+		}
+		b.Eval(string(axe), nil)
+	}
+	b.Size(375, 700)
+	var width int
+	if b.Eval(`document.documentElement.scrollWidth`, &width); width > 375 {
+		t.Errorf("on a phone the view is %d pixels wide", width)
+	}
+	b.Size(windowWidth, windowHeight)
+	b.Eval(`scrollTo(0, 0)`, nil)
+
+	// The schemes differ only in their colors, so the other rules run once.
+	for _, scheme := range [][2]string{{"dark", "runOnly: ['color-contrast', 'link-in-text-block']"}, {"light", ""}} {
+		b.Scheme(scheme[0])
+		var found []string
+		if b.Eval(fmt.Sprintf(violations, scheme[1]), &found); len(found) > 0 {
+			t.Errorf("axe, in %s: %s", scheme[0], strings.Join(found, "\n"))
+		}
+		if picture != "" && os.Getenv("TROUPE_WRITE_DOCS") != "" {
+			if err := os.WriteFile("docs/web-ui/"+picture+"-"+scheme[0]+".png", b.Picture(), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
+
+// masksLikeTheServer runs the web UI's rule for secrets on the test vectors of the server's rule.
+func masksLikeTheServer(t *testing.T, b *browsertest.Browser) {
+	text, err := os.ReadFile("internal/redact/testdata/values.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var vectors []struct{ Key, Value, Want string }
+	if err := json.Unmarshal(text, &vectors); err != nil || len(vectors) == 0 {
+		t.Fatalf("%d vectors: %v", len(vectors), err)
+	}
+	var got []string
+	b.Eval(`import(location.pathname + 'common/secrets.js').then(({masked}) => `+string(text)+
+		`.map(v => masked(v.key, v.value, v.password)))`, &got)
+	for i, v := range vectors {
+		if got[i] != v.Want {
+			t.Errorf("%s=%s is shown as %q, want %q", v.Key, v.Value, got[i], v.Want)
+		}
+	}
+}

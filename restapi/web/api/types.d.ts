@@ -1,0 +1,324 @@
+// The REST responses that the web UI reads. restapi/openapi.yaml describes them in full.
+
+export type Config = Record<string, string>;
+
+export interface ConnectorInfo {
+  name: string;
+  type: string;
+  config: Config;
+}
+
+export interface UnitStatus {
+  state: string;
+  worker_id?: string;
+  trace?: string;
+}
+
+export interface TaskStatus extends UnitStatus {
+  id: number;
+}
+
+export interface TaskMetrics {
+  id: number;
+  node: string;
+  records_per_second: number;
+  in_flight: number;
+  lag_records: number | null;
+}
+
+export interface Metrics {
+  records_per_second: number;
+  records: number;
+  read: number;
+  filtered: number;
+  skipped: number;
+  restarts: number;
+  lag_records: number | null;
+  tasks: TaskMetrics[];
+  silent_nodes: string[];
+}
+
+export interface Cure {
+  text: string;
+  action?: string;
+  settings?: Config;
+  unset?: string[];
+  edit?: string[];
+}
+
+export interface Reason {
+  health: string;
+  task: number | null;
+  since: string | null;
+  what: string;
+  next: string;
+  stage?: string;
+  failure: { sample?: string } | null;
+  cures: Cure[] | null;
+}
+
+export interface Finding {
+  setting: string;
+  message: string;
+}
+
+export interface Diagnosis {
+  health: string;
+  healthy: boolean;
+  summary: string;
+  reasons: Reason[];
+  warnings: Finding[] | null;
+  dead_letters: number | null;
+  dead_letters_capped?: boolean;
+}
+
+export interface ExpandedConnector {
+  status?: { connector: UnitStatus; tasks: TaskStatus[] };
+  metrics?: Metrics;
+  health?: Diagnosis;
+}
+
+/** A connector as the views see it: the parts of several responses, joined by name. */
+export interface Connector extends ConnectorInfo {
+  diagnosis: Diagnosis;
+  instance?: UnitStatus;
+  tasks: (TaskStatus & Partial<TaskMetrics>)[];
+  metrics?: Metrics;
+  /** When the request for its diagnosis started, in milliseconds since the epoch. */
+  requestedAt: number;
+}
+
+export interface ClusterNode {
+  id: string;
+  url: string;
+  version: string;
+  state: string;
+  capacity: number;
+  labels: Record<string, string>;
+  connectors: number;
+  tasks: number;
+}
+
+export interface Move {
+  connector: string;
+  task?: number;
+  from: string | null;
+  to: string | null;
+  reason: string;
+  at: string | null;
+}
+
+export interface Cluster {
+  group: string;
+  node: string;
+  leader: string | null;
+  nodes: ClusterNode[];
+  unreachable: string[];
+  unreachable_nodes?: { from: string; to: string; url: string; error: string }[];
+  moves: Move[];
+  standstill?: { state: string; since: string; cause: string };
+  units?: { task?: number; reason: string }[];
+}
+
+export interface Identity {
+  user: string;
+  method: string;
+  roles: boolean;
+  grants: { role: string; connectors: string[] }[] | null;
+}
+
+/** Values at equal intervals. null is an unknown value. */
+export type Series = (number | null)[];
+
+export interface Mark {
+  at: number;
+  what: string;
+  task?: number;
+  user?: string;
+  settings?: string;
+  node?: string;
+}
+
+export interface ConnectorSeries {
+  start: number;
+  step: number;
+  records_per_second: Series;
+  lag_records: Series;
+  errors: Series;
+  marks: Mark[];
+}
+
+export interface Sparklines {
+  step: number;
+  connectors: Record<string, { records_per_second: Series }>;
+}
+
+export interface FlowEdge {
+  connector: string;
+  topic: string;
+  kind: "writes" | "reads" | "dead_letters";
+  active: boolean;
+  records_per_second: number | null;
+  lag_records: number | null;
+}
+
+export interface Flow {
+  connectors: { name: string; type: string }[];
+  topics: { name: string; records_per_second: number | null }[];
+  edges: FlowEdge[];
+  silent_nodes: string[];
+}
+
+export interface Revision {
+  revision: number;
+  at: string;
+  user?: string;
+  from?: string;
+  deleted: boolean;
+  config?: Config;
+}
+
+export interface ConnectorEvent {
+  at: string | null;
+  task: number | null;
+  what: string;
+  text: string;
+  worker_id?: string;
+  node?: string;
+  user?: string;
+  from?: string;
+}
+
+export interface RecentError {
+  connector: string;
+  cause: string;
+  then: string;
+  count: number;
+  first: string;
+  last: string;
+}
+
+export interface PartitionLag {
+  topic: string;
+  partition: number;
+  committed: number | null;
+  at?: number;
+  end: number;
+  records: number | null;
+  seconds: number | null;
+}
+
+export interface Lag {
+  records: number | null;
+  partitions: PartitionLag[];
+}
+
+export interface SourceOffset {
+  partition: unknown;
+  offset: unknown;
+}
+
+export interface Account {
+  in: number;
+  filtered: number;
+  failed: number;
+  acknowledged: number;
+  missing: number;
+  uncounted: number;
+}
+
+export interface Audit extends Account {
+  partitions: (Account & { partition: Record<string, unknown> | null; since: string | null })[];
+}
+
+export interface DeadLetter {
+  id: string;
+  tries: number;
+  failed_at: string | null;
+  stage: string;
+  message: string;
+  key: string | null;
+  value: string | null;
+}
+
+export interface ReplayResult {
+  replayed: number;
+  written: number;
+  failed: number;
+  filtered: number;
+  unknown: number;
+  next: string | null;
+}
+
+export interface SampleStage {
+  stage: string;
+  topic?: string;
+  key?: string;
+  value?: string;
+  headers?: string;
+  then?: string;
+  error?: string;
+}
+
+export interface Sample {
+  id: string;
+  task: number;
+  at: string;
+  record: string;
+  stages: SampleStage[];
+}
+
+export interface LogLine {
+  at: string;
+  level: string;
+  node?: string;
+  task?: number;
+  message: string;
+  attributes?: Record<string, unknown>;
+}
+
+export interface Plugin {
+  class: string;
+  name: string;
+  type: string;
+  version: string;
+  builtin: boolean;
+  description: string;
+  default_for?: string[];
+}
+
+export interface SettingDefinition {
+  name: string;
+  type?: string;
+  required?: boolean;
+  default_value?: string | null;
+  importance?: string;
+  documentation?: string | null;
+  group?: string | null;
+}
+
+export interface SettingValue {
+  name: string;
+  errors: string[];
+  recommended_values: string[];
+  visible: boolean;
+}
+
+export interface Validation {
+  configs: { definition: SettingDefinition | null; value: SettingValue | null }[];
+}
+
+export interface ConfigCheck {
+  errors: Finding[];
+  warnings: Finding[];
+}
+
+declare global {
+  // TypeScript's library does not declare JSON source text access yet.
+  interface JSON {
+    rawJSON(text: string): object;
+    parse(text: string, reviver?: Reviver): any;
+  }
+}
+
+export type Reviver = (key: string, value: unknown, context: { source?: string }) => unknown;
