@@ -53,6 +53,7 @@ func TestApplyFindsFilesAndPrunes(t *testing.T) {
 		"bad pattern":  {args: "c --prune [", code: 1, want: "not a valid pattern"},
 		"no pattern":   {args: "c --prune=", code: 1, want: "--prune needs a pattern"},
 		"one name":     {files: files{"c/b.json": `{"name":"a"}`}, args: "c", code: 1, want: "a is in c/a.yaml and in c/b.json"},
+		"a line break": {args: "-", stdin: `{"name":"b\nc"}`, code: 1, want: "has a control character"},
 		"two names":    {args: "-", stdin: `{"name":"b","config":{"name":"c"}}`, code: 1, want: `named "b", but "c"`},
 		"invalid file": {files: files{"c/b.yaml": "name: b"}, args: "c --prune team*", code: 2, want: "Not deleted"},
 	} {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/pflag"
 
@@ -198,6 +199,8 @@ func (s *fileSet) add(from string, f *connectorfile.File, err error) error {
 		switch {
 		case strings.TrimSpace(connector.Name) == "":
 			return wrong("%s: a connector has no name", from)
+		case strings.ContainsFunc(connector.Name, unicode.IsControl):
+			return wrong("%s: the name %q has a control character", from, connector.Name)
 		case connector.Name != strings.TrimSpace(connector.Name):
 			return wrong("%s: the name %q begins or ends with a space", from, connector.Name)
 		case connector.Name != connector.Config["name"]:

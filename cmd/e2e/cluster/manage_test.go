@@ -97,6 +97,10 @@ value.converter: org.apache.kafka.connect.storage.StringConverter
 		run(2, `changed; FAILED after .*no/`+n.ID, "set", "TOPIC-broken", "file="+dir+"/no/"+n.ID, "--to", n.URL)
 		run(2, `restarted; FAILED after`, "restart", "TOPIC-broken", "--to", n.URL)
 		run(0, `changed; RUNNING after`, "set", "TOPIC-broken", "file="+dir+"/fixed", "--to", n.URL)
+		rollout := n.Request(200, "GET", harness.ConnectorPath(topic+"-broken")+"/status?expand=rollout", nil)
+		if strings.Count(rollout, `"current":true`) != 2 {
+			t.Errorf("%s does not know that the instance and the task have the new configuration: %s", n.ID, rollout)
+		}
 	}
 	run(0, `changed +batch.size from 127.0.0.1`, "events", "TOPIC-source")
 

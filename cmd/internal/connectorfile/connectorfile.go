@@ -107,6 +107,8 @@ func parserFor(text []byte, extension string) (func([]byte) ([]*node, error), er
 		return parseJSON, nil
 	case extension == ".properties" || hasLine(`[ \t]*connector\.class[ \t]*=`):
 		return nil, nil
+	case bytes.HasPrefix(trimmed, []byte("//")) || bytes.HasPrefix(trimmed, []byte("/*")):
+		return parseJSON, nil // it names the comment as the mistake
 	case namedYAML || hasLine(`[ \t-]*["']?(?:connector\.class|config|apiVersion)["']?[ \t]*:\s`):
 		return parseYAML, nil
 	case extension == ".json" && !hasLine(`[ \t]*connector\.class`):

@@ -143,6 +143,8 @@ func TestReadErrors(t *testing.T) {
 		"backslash":       {"c.yaml", "name: a\nb: \"C:\\data\"\n", "use single quotes"},
 		"cycle":           {"c.yaml", "&a {<<: *a}\n", "an anchor contains an alias of itself"},
 		"alias bomb":      {"c.yaml", bomb, "the value of a0 is in brackets"},
+		"no-break space":  {"c.yaml", "name:\u00a0a\nb: c\n", "no-break space"},
+		"JSON comment":    {"-", "// a\n{\n\"config\": {}}", "line 1: a comment"},
 		"prose":           {"c.yaml", "hello\n", "line 1: expected the settings of a connector"},
 		"state":           {"c.yaml", "name: a\nstate: off\nconfig: {}\n", `line 2: state is "off"`},
 		"mistyped kind":   {"c.yaml", strings.Replace(strimzi, "KafkaConnector", "KafkaConector", 1), "did you mean KafkaConnector"},

@@ -22,7 +22,7 @@ func parseYAML(text []byte) ([]*node, error) {
 		if err := d.Decode(&document); errors.Is(err, io.EOF) {
 			return documents, nil
 		} else if err != nil {
-			return nil, explainYAML(err)
+			return nil, explainYAML(err, text)
 		}
 		n, err := c.convert(document.Content[0])
 		if err != nil {
@@ -37,11 +37,13 @@ func parseYAML(text []byte) ([]*node, error) {
 const quoteIt = "put the value in quotes"
 
 // explainYAML adds the usual fix to an error of the parser.
-func explainYAML(err error) error {
+func explainYAML(err error, text []byte) error {
 	message := strings.TrimPrefix(err.Error(), "yaml: ")
 	switch {
 	case strings.HasPrefix(message, "unknown anchor"): // the message quotes the value, which may be a password
 		message = "a value begins with * and names no anchor; " + quoteIt
+	case bytes.Contains(text, []byte(":\u00a0")):
+		message += "; replace the no-break space (U+00A0) after a colon with a space"
 	case strings.Contains(message, "unknown escape character"), strings.Contains(message, "hexdecimal number"):
 		message += "; use single quotes around a value with backslashes"
 	case strings.Contains(message, "cannot start any token"), strings.Contains(message, "values are not allowed"):
