@@ -10,7 +10,7 @@ export CGO_ENABLED := 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -tags=$(TAGS)
 
 # The parts of `make proofs`, the shorter ones first.
-PROOFS := cross bench-quick golden-smt golden-debezium golden-converters databases packages seeds races bounds older-kafka partitions \
+PROOFS := cross bench-quick golden-smt golden-debezium golden-converters databases keycloak packages seeds races bounds older-kafka partitions \
   storms kills brokers copies once-kills plugin-kills plugins chains iceberg fuzz chaos-cluster chaos
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 
@@ -56,7 +56,7 @@ list-proofs:
 
 # The targets that need servers install them first.
 test-integration seeds races bounds partitions storms kills copies once-kills plugin-kills plugins chains iceberg chaos \
-  databases pictures brokers older-kafka: servers
+  databases keycloak pictures brokers older-kafka: servers
 seeds bounds plugins: mongodb
 
 servers:
@@ -78,7 +78,7 @@ races:
 
 # The end-to-end tests in their long forms, with their bounds on wall time.
 bounds: build
-	$(PROOF) -skip '^Test(DatabaseCopiesLong|UnfriendlyServers|PluginKillsLong|ChainsBeside.*|Iceberg|Published.*)$$' $$($(GO) list ./cmd/e2e/... | grep -v -e /proofs -e /packages)
+	$(PROOF) -skip '^Test(DatabaseCopiesLong|UnfriendlyServers|PluginKillsLong|ChainsBeside.*|Iceberg|Keycloak|Published.*)$$' $$($(GO) list ./cmd/e2e/... | grep -v -e /proofs -e /packages)
 
 # The network between real nodes is cut, delayed and made lossy. Needs root.
 partitions: build
@@ -128,6 +128,10 @@ databases: build
 packages: build
 	@scripts/test-deps.sh dist packages
 	$(PROOF) -v ./cmd/e2e/packages
+
+# Tokens, the web UI's login and a key rotation with Keycloak, which Maven fetches.
+keycloak: build
+	$(PROOF) -v -run '^TestKeycloak$$' ./cmd/e2e/page
 
 # Two databases copy a million rows each to the other, while nodes, servers and connections end.
 copies: build

@@ -69,13 +69,14 @@ func stillAuthorized(ctx context.Context) bool {
 type authentication struct {
 	o      Options
 	chain  []access.Authenticator
+	login  *loginAPI
 	routes *router
 }
 
 // authenticate returns a handler that requires valid credentials for every path, including unknown paths, except
 // those of public and open routes.
-func authenticate(o Options, routes *router) http.Handler {
-	a := &authentication{o: o, chain: o.Authenticators, routes: routes}
+func authenticate(o Options, login *loginAPI, routes *router) http.Handler {
+	a := &authentication{o: o, chain: o.Authenticators, login: login, routes: routes}
 	if o.Passwords != nil {
 		a.chain = slices.Concat([]access.Authenticator{o.Passwords}, a.chain)
 	}
@@ -135,7 +136,7 @@ func (a *authentication) identify(r *http.Request) (*access.Principal, error) {
 	return nil, &access.LoginError{Reason: "no credentials"}
 }
 
-// refuse responds to a failed login. The response does not reveal the reason.
+// refuse responds to a failed login. The response does not reveal whether a user exists.
 func (a *authentication) refuse(w http.ResponseWriter, r *http.Request, err error) {
 	user, _, _ := users.BasicCredentials(r)
 	if login, ok := errors.AsType[*access.LoginError](err); ok {
@@ -147,7 +148,7 @@ func (a *authentication) refuse(w http.ResponseWriter, r *http.Request, err erro
 		writeError(w, http.StatusTooManyRequests, "Too many logins are waiting for a password check. Retry later.")
 		return
 	}
-	if a.o.Challenge != nil && a.o.Challenge(w, r) {
+	if a.login.challenge(w, r, err) {
 		return
 	}
 	// The header makes browsers ask for the password. Kafka Connect does not send it.

@@ -26,7 +26,8 @@ var errBodyTimeout = cluster.Errorf(http.StatusRequestTimeout,
 func withBodyDeadline(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ContentLength != 0 {
-			body := &timedBody{ReadCloser: r.Body, conn: http.NewResponseController(w), limit: time.Now().Add(bodyGrace)}
+			body := &timedBody{ReadCloser: r.Body, conn: http.NewResponseController(w),
+				limit: time.Now().Add(bodyGrace)}
 			body.extend() // net/http drains a body that the handler does not read
 			r = r.WithContext(r.Context())
 			r.Body = body

@@ -75,6 +75,7 @@ func Configure(s *workerconfig.Settings, kafkaOpts string, log *slog.Logger) (o 
 		o.Passwords, err = basicAuth(props, kafkaOpts, log)
 		wrong.Add("rest.extension.classes", err)
 	}
+	configureLogin(&o, s, log, &wrong)
 	configureRoles(&o, s, log, &wrong)
 	_, err = newSigner(nil, o.SignatureAlgorithm, o.VerificationAlgorithms)
 	wrong.Add("inter.worker.signature.algorithm", err)

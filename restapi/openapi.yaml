@@ -1414,6 +1414,41 @@ paths:
           $ref: '#/components/responses/Failure'
         '503':
           $ref: '#/components/responses/Unavailable'
+  /login:
+    get:
+      operationId: beginLogin
+      tags: [worker]
+      summary: Start a browser's login at the OIDC provider
+      parameters:
+      - {name: view, in: query, description: The URL fragment of the web UI to return to., schema: {type: string}}
+      responses:
+        '302': {description: To the provider.}
+        '404': {description: The worker has no single sign-on.}
+        '503': {description: The provider is unavailable.}
+  /login/callback:
+    get:
+      operationId: finishLogin
+      tags: [worker]
+      summary: The redirect URI of the OIDC client
+      responses:
+        '302': {description: 'To the web UI, with the session cookie.'}
+        '401': {description: The login failed.}
+        '404': {description: The worker has no single sign-on.}
+  /logout:
+    post:
+      operationId: logout
+      tags: [worker]
+      summary: End the session of the request's cookie on all nodes
+      responses:
+        '204': {description: The request no longer has a session.}
+        '404': {description: The worker has no single sign-on.}
+  /password-login:
+    get:
+      operationId: passwordLogin
+      tags: [worker]
+      summary: Make a browser ask for a password, although the worker has single sign-on
+      responses:
+        '302': {description: To the web UI.}
   /whoami:
     get:
       operationId: getIdentity

@@ -14,6 +14,7 @@ type api struct {
 	watch   *watchAPI
 	cluster *clusterAPI
 	logs    *logAPI
+	login   *loginAPI
 
 	redaction *redaction
 	guard     *configGuard
@@ -35,6 +36,7 @@ func newAPI(serving context.Context, o Options, sign *signer, forward *forwarder
 		watch:   watch,
 		cluster: &clusterAPI{runner: run, nodes: o.Nodes, signer: sign, watch: watch, standalone: o.Standalone},
 		logs:    &logAPI{runner: run, loggers: o.Loggers, logs: o.Logs, herder: o.Herder, nodes: o.Nodes},
+		login:   newLoginAPI(o, forward),
 		metrics: o.Metrics,
 		hasPage: o.Page,
 
@@ -129,7 +131,7 @@ func (a *api) routes() []route {
 	if a.metrics != nil {
 		rs = append(rs, other("/metrics", "text/plain", anyViewer(a.serveMetrics)))
 	}
-	return hide.inErrors(rs)
+	return append(hide.inErrors(rs), a.login.routes()...)
 }
 
 func (a *api) adminRoutes() []route {

@@ -22,8 +22,9 @@ import (
 // expectedRoles lists the routes by the lowest role that may call them. "none" needs a login but no role, and
 // "public" needs no login.
 var expectedRoles = map[string][]string{
-	"public": {},
-	"none":   {"GET /whoami", "GET /openapi.yaml", "GET /ui", "GET /ui/{file}", "GET /ui/{folder}/{file}"},
+	"public": {"GET /login", "GET /login/callback", "POST /logout"},
+	"none": {"GET /whoami", "GET /password-login", "GET /openapi.yaml", "GET /ui", "GET /ui/{file}",
+		"GET /ui/{folder}/{file}"},
 	"viewer": {
 		"GET /", "GET /health", "GET /health/ready", "GET /metrics", "GET /connectors", "GET /cluster",
 		"GET /cluster/tasks", "GET /logs", "GET /cluster/logs", "GET /errors", "GET /events",

@@ -22,6 +22,7 @@ import (
 	"github.com/troupeio/troupe/internal/certwatch"
 	"github.com/troupeio/troupe/internal/hostcheck"
 	"github.com/troupeio/troupe/restapi/access"
+	"github.com/troupeio/troupe/restapi/sso"
 	"github.com/troupeio/troupe/restapi/users"
 )
 
@@ -74,8 +75,8 @@ type Options struct {
 	Passwords *users.PasswordFile
 	// Open lists the patterns of routes that any client may read.
 	Open []string
-	// Challenge, if not nil, may respond in place of a 401. It reports whether it has responded.
-	Challenge func(w http.ResponseWriter, r *http.Request) bool
+	// SSO is the OIDC provider, or nil. It is also one of Authenticators.
+	SSO *sso.Authenticator
 	// Limits restrict the configurations of editors.
 	Limits access.Limits
 	// Audit, if not nil, receives each write and each refusal.
@@ -121,6 +122,7 @@ type Server struct {
 	forward *forwarder // nil where no other node is known
 	traces  tracer
 
+	serving    context.Context // done when the server begins to stop
 	endStreams context.CancelFunc
 }
 
@@ -146,6 +148,9 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 			return nil, err
 		}
 	}
+	if o.SSO != nil {
+		s.wg.Go(func() { o.SSO.Run(s.serving) })
+	}
 	return s, nil
 }
 
@@ -162,9 +167,8 @@ func newServer(o Options) (s *Server, main, admin http.Handler, err error) {
 		}
 		s.forward = newForwarder(newPeer(sign, o.ClientTLS, false, &s.traces), o.Nodes, o.Log)
 	}
-	serving, endStreams := context.WithCancel(context.Background())
-	s.endStreams = endStreams
-	a := newAPI(serving, o, sign, s.forward)
+	s.serving, s.endStreams = context.WithCancel(context.Background())
+	a := newAPI(s.serving, o, sign, s.forward)
 	adminRouter := newRouter(a.adminRoutes())
 	all := newRouter(append(a.routes(), a.adminRoutes()...))
 	clients := all
@@ -173,10 +177,10 @@ func newServer(o Options) (s *Server, main, admin http.Handler, err error) {
 	}
 	// Another node may have been asked on an admin listener; it knows only this
 	// one's main address.
-	main = s.wrap(a.cluster.fromPeers(all, authenticate(o, clients)))
+	main = s.wrap(a.cluster.fromPeers(all, authenticate(o, a.login, clients)))
 	admin = adminRouter // Kafka Connect's basic authentication does not cover the admin listeners
 	if o.HasRoles() {
-		admin = authenticate(o, adminRouter)
+		admin = authenticate(o, a.login, adminRouter)
 	}
 	admin = s.wrap(a.cluster.fromPeers(adminRouter, admin))
 	return s, main, admin, nil

@@ -85,7 +85,7 @@ func Def(m Mode) *configdef.Def {
 	} else {
 		lists = append(lists, standaloneKeys)
 	}
-	for _, list := range append(lists, troupeKeys, accessKeys, proxyKeys) {
+	for _, list := range append(lists, troupeKeys, accessKeys, proxyKeys, loginKeys) {
 		for _, k := range list {
 			if why, ok := withoutEffect[k.Name]; ok {
 				k.Doc = "No effect: " + why
@@ -132,7 +132,8 @@ var withoutEffect = map[string]string{
 
 // prefixes are those of settings that are passed on to somebody else.
 var prefixes = []string{"producer.", "consumer.", "admin.", "key.converter.", "value.converter.", "header.converter.", "config.providers.",
-	"config.storage.", "assignment.storage.", "offset.storage.", "status.storage.", "metrics.context.", "listeners.https.", "admin.listeners.https."}
+	"config.storage.", "assignment.storage.", "offset.storage.", "status.storage.", "metrics.context.", "listeners.https.", "admin.listeners.https.",
+	"rest.oidc.ssl."}
 
 // Settings are a worker's properties, checked.
 type Settings struct {

@@ -91,6 +91,8 @@ func (c *client) read(resp *http.Response, out any) error {
 			e.Message = strings.TrimSpace(string(b))
 		}
 		switch {
+		case strings.Contains(resp.Header.Get("WWW-Authenticate"), "invalid_token"):
+			// The message names the check that an OIDC token failed.
 		case resp.StatusCode == http.StatusUnauthorized:
 			e.Message = c.login.refusal()
 		case resp.StatusCode == http.StatusForbidden:

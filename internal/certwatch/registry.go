@@ -63,7 +63,9 @@ func share(key [sha256.Size]byte, s *Source) *Source {
 	if registry.sources == nil {
 		registry.sources = make(map[[sha256.Size]byte]weak.Pointer[Source])
 	}
-	maps.DeleteFunc(registry.sources, func(_ [sha256.Size]byte, p weak.Pointer[Source]) bool { return p.Value() == nil })
+	maps.DeleteFunc(registry.sources, func(_ [sha256.Size]byte, p weak.Pointer[Source]) bool {
+		return p.Value() == nil
+	})
 	registry.sources[key] = weak.Make(s)
 	return s
 }

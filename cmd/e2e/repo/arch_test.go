@@ -30,6 +30,8 @@ var homes = map[string][]string{
 	"github.com/linkedin/goavro":               {"codec/avro", "internal/preview"},
 	"github.com/dlclark/regexp2":               {"codec/javaregex"},
 	"github.com/google/cel-go":                 {"connectors/transforms/expr"},
+	"github.com/coreos/go-oidc/v3":             {"restapi/sso"},
+	"github.com/go-jose/go-jose/v4":            {"restapi/sso"},
 	"github.com/spf13":                         {"cmd"},
 	"github.com/prometheus":                    {"actors/telemetry"},
 	"go.opentelemetry.io":                      {"actors/telemetry"},
