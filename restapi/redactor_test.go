@@ -58,6 +58,7 @@ func fill(v reflect.Value, label string) {
 func TestViewersSeeOnlyKnownTexts(t *testing.T) {
 	withoutRecords := strings.Fields(`
 		ConnectorInfo.Name ConnectorInfo.Type TaskID.Connector ConnectorStatus.Name ConnectorStatus.Type
+		Rollout.Target UnitRollout.Run Warning.Suggestion
 		InstanceStatus.State InstanceStatus.WorkerID InstanceStatus.Version ConnectorMetrics.Silent
 		TaskReport.Connector TaskReport.Node TaskReport.Worker TaskReport.State TaskReport.FilteredBy Advice.Cause
 		FailureReport.Then FailureReport.Exception FailureReport.Setting FailureReport.Stage FailureReport.Class
