@@ -65,6 +65,11 @@ func (s *securedCluster) routeSteps(name string) []routeStep {
 		{"editor", "DELETE " + c + "/offsets", 200, nil},
 		{"editor", "PUT " + c + "/topics/reset", 202, nil},
 		{"viewer", "GET /ui", 302, nil},
+		{"viewer", "GET /password-login", 302, nil},
+		// These routes need no login, and this cluster has no single sign-on.
+		{"", "GET /login", 404, nil},
+		{"", "GET /login/callback", 404, nil},
+		{"", "POST /logout", 404, nil},
 		{"admin", "GET /admin/loggers", 200, nil},
 		{"admin", "GET /admin/loggers/{logger}", 200, nil},
 		{"admin", "PUT /admin/loggers/{logger}", 200, map[string]string{"level": "INFO"}},
@@ -108,7 +113,7 @@ func (s *securedCluster) documentedRoutes() (routes []string) {
 func (s *securedCluster) pathOf(route, connector string) (method, path string) {
 	method, path, _ = strings.Cut(route, " ")
 	return method, strings.NewReplacer("{connector}", connector, "{task}", "0", "{plugin}", "FileStreamSink",
-		"{logger}", "root", "{node}", s.follower.ID, "{file}", "index.html").Replace(path)
+		"{logger}", "root", "{node}", s.follower.ID, "{folder}/{file}", "common/html.js", "{file}", "index.html").Replace(path)
 }
 
 // tryEveryRoute sends each request as the user of a role. The admin repeats the refused requests that later steps need.
@@ -116,7 +121,9 @@ func (s *securedCluster) tryEveryRoute(role string) {
 	name := "team-" + role + "-" + s.Group
 	for _, step := range s.routeSteps(name) {
 		method, path := s.pathOf(step.route, name)
-		s.expect(401, "", "", method, path, step.body)
+		if step.role != "" {
+			s.expect(401, "", "", method, path, step.body)
+		}
 		if strings.Contains(step.route, "{connector}") || step.role == "editor" {
 			s.expect(403, "needs the role", "stranger", method, path, step.body)
 		}
@@ -188,18 +195,18 @@ func (s *securedCluster) checkRedaction() {
 	s.expect(200, "", "admin", "PUT", "/connectors/private/config",
 		harness.FileSink("private", s.path("x"), s.Group+"-in"))
 	s.await(200, record, "operator", "GET", "/connectors/"+name+"/status", nil)
-	s.await(200, record, "operator", "GET", "/errors", nil)
+	s.await(200, "out of range", "operator", "GET", "/errors", nil)
 
 	paths := []string{"/connectors?expand=status&expand=info&expand=metrics&expand=health",
-		"/logs?level=ALL&scope=cluster"}
+		"/cluster/logs?level=ALL"}
 	for _, route := range s.documentedRoutes() {
 		if method, path := s.pathOf(route, name); method == "GET" && !strings.HasPrefix(path, "/ui") &&
 			!strings.HasPrefix(path, "/connector-plugins") && path != "/openapi.yaml" {
 			paths = append(paths, path)
 		}
 	}
-	hidden := map[string][]string{"viewer": {record, secret, `"private"`}, "operator": {secret, `"private"`},
-		"editor": {`"private"`}}
+	hidden := map[string][]string{"viewer": {record, "out of range", secret, `"private"`},
+		"operator": {secret, `"private"`}, "editor": {`"private"`}}
 	search := func(user, path, response string) {
 		for _, text := range hidden[user] {
 			if strings.Contains(response, text) {
@@ -221,6 +228,9 @@ func (s *securedCluster) checkRedaction() {
 		s.T.Fatal(err)
 	}
 	s.expect(400, "api.password", "editor", "PUT", "/connectors/"+name+"/config", masked)
+
+	s.expect(200, record, "operator", "GET", "/cluster/logs", nil)
+	s.expect(200, "needs the operator role", "viewer", "GET", "/cluster/logs", nil)
 
 	// Removing a user ends that user's stream, without a restart.
 	s.users("remove", "viewer")
