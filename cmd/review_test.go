@@ -55,9 +55,11 @@ func TestReviewOffline(t *testing.T) {
 		errors, warnings []string // the setting, a space, and a part of the message
 	}{
 		"valid": {config: csv},
-		"typos": {config: csv + "delimeter=; error.tolerance=all colour=red", warnings: []string{"colour not a known setting",
-			"delimeter did you mean delimiter?", "error.tolerance did you mean errors.tolerance?"}},
-		"an unlisted transform": {config: csv + "transforms.a.type=Filter", warnings: []string{"transforms.a.* does not list a"}},
+		"typos": {config: csv + "delimeter=; error.tolerance=all colour=red",
+			warnings: []string{"colour not a known setting",
+				"delimeter did you mean delimiter?", "error.tolerance did you mean errors.tolerance?"}},
+		"an unlisted transform": {config: csv + "transforms.a.type=Filter",
+			warnings: []string{"transforms.a.* does not list a"}},
 		"a typo in the class": {config: "connector.class=CSVSource",
 			errors: []string{"connector.class There is no connector CSVSource; did you mean CsvSource?"}},
 		"no class": {config: "topic=t", errors: []string{"connector.class is missing"}},
@@ -69,13 +71,16 @@ func TestReviewOffline(t *testing.T) {
 			errors: []string{"value.converter did you mean JsonConverter?"}},
 		"a timestamp": {config: csv + "errors.deadletterqueue.timestamp=now",
 			errors: []string{"errors.deadletterqueue.timestamp it can be auto or record"}},
-		"a reference":                 {config: csv + "tasks.max=${env:TASKS}"},
-		"the database is not asked":   {config: jdbc},
-		"nor the sink's":              {config: "connector.class=JdbcSink topics=t connection.url=jdbc:postgresql://127.0.0.1:1/db"},
-		"the URL is a reference":      {config: jdbc + " connection.url=${file:/s:url}"},
-		"a parameter without effect":  {config: jdbc + "?colour=red", warnings: []string{"connection.url colour is unknown"}},
-		"settings against each other": {config: jdbc + " table.whitelist=a table.blacklist=b", errors: []string{"table.whitelist exclusive"}},
-		"a mode that misses rows":     {config: jdbc + " mode=incrementing", warnings: []string{"mode finds new rows only"}},
+		"a reference":               {config: csv + "tasks.max=${env:TASKS}"},
+		"the database is not asked": {config: jdbc},
+		"nor the sink's":            {config: "connector.class=JdbcSink topics=t connection.url=jdbc:postgresql://127.0.0.1:1/db"},
+		"the URL is a reference":    {config: jdbc + " connection.url=${file:/s:url}"},
+		"a parameter without effect": {config: jdbc + "?colour=red",
+			warnings: []string{"connection.url colour is unknown"}},
+		"settings against each other": {config: jdbc + " table.whitelist=a table.blacklist=b",
+			errors: []string{"table.whitelist exclusive"}},
+		"a mode that misses rows": {config: jdbc + " mode=incrementing",
+			warnings: []string{"mode finds new rows only"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			config := map[string]string{"name": "c"}
@@ -88,7 +93,8 @@ func TestReviewOffline(t *testing.T) {
 				return got.Setting == setting && strings.Contains(got.Message, part)
 			}
 			got := plugins.ReviewOffline(t.Context(), reg, config)
-			if !slices.EqualFunc(got.Errors, row.errors, matches) || !slices.EqualFunc(got.Warnings, row.warnings, matches) {
+			if !slices.EqualFunc(got.Errors, row.errors, matches) || !slices.EqualFunc(got.Warnings, row.warnings,
+				matches) {
 				t.Errorf("got %+v", got)
 			}
 		})

@@ -15,6 +15,9 @@ import (
 type Mismatch struct {
 	Text   string // what was found, and which setting read it
 	Advice advice.Advice
+
+	// misleads reports whether the converter's own message advises a change that would garble the other records.
+	misleads bool
 }
 
 // format is a serialization that can be recognized by its bytes. Its value is its description.
@@ -136,8 +139,10 @@ func (r *Report) mismatch() *Mismatch {
 		Advice: advice.Advice{Cause: advice.BadRecord}}
 	if r.survey.mixed {
 		m.Text += ", unlike other records"
+		m.misleads = strings.HasPrefix(name, "JsonConverter with")
 	} else {
-		m.Advice = advice.Advice{Cause: advice.WrongFormat, Cures: []advice.Cure{converterCure(setting, found, r.survey)}}
+		m.Advice = advice.Advice{Cause: advice.WrongFormat, Cures: []advice.Cure{converterCure(setting, found,
+			r.survey)}}
 	}
 	return m
 }

@@ -55,20 +55,24 @@ func TestMismatch(t *testing.T) {
 		cure      string // its start
 	}{
 		"JSON for Avro": {"Avro", 0, batches{{object}},
-			"AvroConverter, but the record's value is JSON text without a schema: Unknown magic byte! (Failed to", "set", toJSON + "false"},
+			"AvroConverter, but the record's value is JSON text without a schema: Unknown magic byte! (Failed to",
+			"set", toJSON + "false"},
 		"an envelope for Avro": {"Avro", 0, batches{{envelope}}, "AvroConverter, but", "set", toJSON + "true"},
 		"JSON without its schema": {"envelopes", 0, batches{{object, object}},
-			"JsonConverter with schemas.enable=true, but the record's value is JSON text without a schema", "set", toJSON + "false"},
+			"JsonConverter with schemas.enable=true, but the record's value is JSON text without a schema", "set",
+			toJSON + "false"},
 		"one record without its schema": {"envelopes", 0, batches{{envelope, object}}, "JsonConverter with", "", ""},
 		"Avro for JSON": {"Json", 0, batches{{wire}},
-			"JsonConverter, but the record's value is in the wire format of a schema registry", "edit", "If all records"},
+			"JsonConverter, but the record's value is in the wire format of a schema registry", "edit",
+			"If all records"},
 		"text for JSON": {"Json", 0, batches{{"a", "b", "c"}}, "JsonConverter, but the record's value is plain text: ",
 			"set", "Set value.converter=org.apache.kafka.connect.storage.StringConverter."},
 		"after good records": {"Json", 0, batches{{object, "id=8"}},
 			"JsonConverter, but the record's value is plain text, unlike other records", "", ""},
-		"after a good batch":   {"Json", 0, batches{{object}, {"a", "b", "c"}}, "JsonConverter, but", "", ""},
-		"before good records":  {"Json", 0, batches{{"a", "b", "c", object}}, "JsonConverter, but", "", ""},
-		"after a restart":      {"Json", 7, batches{{"a", "b", "c"}}, "JsonConverter, but", "edit", "Only if all records"},
+		"after a good batch":  {"Json", 0, batches{{object}, {"a", "b", "c"}}, "JsonConverter, but", "", ""},
+		"before good records": {"Json", 0, batches{{"a", "b", "c", object}}, "JsonConverter, but", "", ""},
+		"after a restart": {"Json", 7, batches{{"a", "b", "c"}}, "JsonConverter, but", "edit",
+			"Only if all records"},
 		"a single record":      {"Json", 0, batches{{"a"}}, "JsonConverter, but", "edit", "Only if all records"},
 		"broken JSON":          {"Json", 0, batches{{`{id: 1}`}}, "", "", ""},
 		"nothing":              {"Avro", 0, batches{{""}}, "", "", ""},
@@ -86,7 +90,9 @@ func TestMismatch(t *testing.T) {
 				t.Errorf("the advice, which viewers see, quotes the record: %s", poison.Explain())
 			}
 			if row.cure == "" {
-				if a.Cause != advice.BadRecord || len(a.Cures) > 0 || strings.Contains(poison.Explain(), "converter=") {
+				if a.Cause != advice.BadRecord || len(a.Cures) > 0 || strings.Contains(poison.Explain(),
+					"converter=") ||
+					strings.Contains(cause, "set schemas.enable=false") {
 					t.Errorf("the advice is %+v: %s", a, poison.Explain())
 				}
 			} else if a.Cause != advice.WrongFormat || a.Cures[0].Action != row.action ||
@@ -104,7 +110,8 @@ func sideOf(t *testing.T, name string) Side {
 	switch name {
 	case "Avro":
 		s.Class = "a.AvroConverter"
-		s.Converter, err = avro.New(map[string]string{"schema.registry.url": "http://127.0.0.1:1"}, false) // never asked
+		s.Converter, err = avro.New(map[string]string{"schema.registry.url": "http://127.0.0.1:1"},
+			false) // never asked
 	case "Long":
 		s.Class, s.Converter = "a.LongConverter", codec.LongConverter
 	case "Json":
@@ -129,7 +136,10 @@ func TestRegistryOutage(t *testing.T) {
 		http.StatusForbidden:    {advice.Permission, "refuses the request", "Allow"},
 		http.StatusNotFound:     {advice.Unreachable, "is unavailable", "value.converter.schema.registry.url"},
 	} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter,
+			_ *http.Request) {
+			w.WriteHeader(status)
+		}))
 		c, err := avro.New(map[string]string{"schema.registry.url": server.URL}, false)
 		if err != nil {
 			t.Fatal(err)
@@ -137,7 +147,8 @@ func TestRegistryOutage(t *testing.T) {
 		c.Bind(t.Context())
 		_, _, err = c.ToConnect("t", []byte("\x00\x00\x00\x00\x07\x02"))
 		server.Close()
-		_, err = (&Errors{Counters: &Counters{}, TolerateAll: true}).Handle(t.Context(), Report{Stage: ValueConverter, Err: err}, nil)
+		_, err = (&Errors{Counters: &Counters{}, TolerateAll: true}).Handle(t.Context(), Report{Stage: ValueConverter,
+			Err: err}, nil)
 		if a := advice.Of(err); a.Cause != want.cause || !strings.Contains(a.Text(), want.cure) ||
 			!strings.HasPrefix(err.Error(), "the schema registry of value.converter "+want.text) {
 			t.Errorf("status %d: %v, %+v", status, err, a)

@@ -63,10 +63,14 @@ func (r *Report) Sample() string {
 
 // Cause returns the cause of the failure in one line.
 func (r *Report) Cause() string {
-	if m := r.mismatch(); m != nil {
+	switch m := r.mismatch(); {
+	case m == nil:
+		return errtext.Line("", r.Err)
+	case m.misleads:
+		return m.Text
+	default:
 		return errtext.Line(m.Text, r.Err)
 	}
-	return errtext.Line("", r.Err)
 }
 
 // Advice returns the kind of the failure, and its cures other than skipping the record.

@@ -24,7 +24,8 @@ func ownErrors(config map[string]string) map[string]error {
 		worker.DeadLetterTimestamp:   {"auto", "record"},
 	} {
 		if v := strings.TrimSpace(config[name]); v != "" && !slices.Contains(allowed[:], strings.ToLower(v)) {
-			out[name] = fmt.Errorf("Invalid value %s for configuration %s: it can be %s or %s", v, name, allowed[0], allowed[1])
+			out[name] = fmt.Errorf("Invalid value %s for configuration %s: it can be %s or %s", v, name, allowed[0],
+				allowed[1])
 		}
 	}
 	if _, _, err := placement.ParseRules(config["placement.require"], ""); err != nil {

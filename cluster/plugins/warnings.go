@@ -75,7 +75,8 @@ func (p *Catalog) clientWarnings(config map[string]string, add func(setting, mes
 			if e, ok := kafkaclient.Lookup(kind, name); ok && e.Effect == kafkaclient.NoEffect {
 				add(setting, strings.TrimSuffix(setting+" has no effect: "+e.Note, ": "))
 			} else if fixedByTransactions && kind == kafkaclient.Producer &&
-				(name == "transactional.id" || name == "enable.idempotence" && !strings.EqualFold(overrides[name], "true")) {
+				(name == "transactional.id" || name == "enable.idempotence" && !strings.EqualFold(overrides[name],
+					"true")) {
 				add(setting, setting+" has no effect, because exactly-once source support is enabled")
 			}
 		}

@@ -42,7 +42,8 @@ func TestNoTableMatches(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			config := map[string]string{urlKey: url, prefixKey: "p", modeKey: bulk}
 			maps.Copy(config, row.config)
-			cc, c := &waitingContext{ConnectorContext: newContext(t), reason: "stale"}, &SourceConnector{vendor: confluent}
+			cc, c := &waitingContext{ConnectorContext: newContext(t), reason: "stale"},
+				&SourceConnector{vendor: confluent}
 			if err := c.Start(t.Context(), cc, config); err != nil {
 				t.Fatal(err)
 			}

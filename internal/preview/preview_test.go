@@ -19,23 +19,26 @@ func TestExcerpt(t *testing.T) {
 	const envelope = `{"schema":{"type":"struct","fields":[{"type":"int32","field":"2024"},` +
 		`{"type":"array","field":"l","items":{"type":"map","values":{"type":"int8"}}}]},"payload":`
 	for name, row := range map[string]struct{ in, masked, text string }{
-		"text":             {"id=8 Zoë", "xx=9 xxx", ""},
-		"marks and signs":  {"e\u0301 ① € 😀 का ½", "xx x x x xx x", ""},
-		"empty":            {"", "", ""},
-		"JSON":             {`{"id": 42, "name":"Zoë","tags":["a",null]}`, `{"id": 99, "name":"xxx","tags":["x",null]}`, ""},
+		"text":            {"id=8 Zoë", "xx=9 xxx", ""},
+		"marks and signs": {"e\u0301 ① € 😀 का ½", "xx x x x xx x", ""},
+		"empty":           {"", "", ""},
+		"JSON": {`{"id": 42, "name":"Zoë","tags":["a",null]}`,
+			`{"id": 99, "name":"xxx","tags":["x",null]}`, ""},
 		"booleans":         {`[true,false]`, `["<boolean>","<boolean>"]`, ""},
 		"numbers, escapes": {`{"n":-1.5e3,"s":"a\"\u00e9\\"}`, `{"n":-9.9e9,"s":"xxxx"}`, ""},
 		"keys that are data": {`{"ada@example.com":{"4111":1,"line2":2}}`,
 			`{"xxx@xxxxxxx.xxx":{"9999":9,"line2":9}}`, ""},
-		"broken JSON":     {`{"id":"a":"b",name:c,"d","e":"cut`, `{"id":"x":"x",xxxx:x,"x","e":"xxx`, ""},
-		"not an object":   {`["a":"b"]}}"c":`, `["x":"x"]}}"x":`, ""},
-		"envelope":        {envelope + `{"2024":7,"l":[{"ada":1}]}}`, `{"2024":9,"l":[{"xxx":9}]}`, `{"2024":7,"l":[{"ada":1}]}`},
+		"broken JSON":   {`{"id":"a":"b",name:c,"d","e":"cut`, `{"id":"x":"x",xxxx:x,"x","e":"xxx`, ""},
+		"not an object": {`["a":"b"]}}"c":`, `["x":"x"]}}"x":`, ""},
+		"envelope": {envelope + `{"2024":7,"l":[{"ada":1}]}}`, `{"2024":9,"l":[{"xxx":9}]}`,
+			`{"2024":7,"l":[{"ada":1}]}`},
 		"scalar envelope": {`{"schema":null,"payload":true}`, `"<boolean>"`, `true`},
 		"no envelope":     {`{"schema":null,"payload":1,"id":2}`, `{"schema":null,"payload":9,"id":9}`, ""},
-		"Avro":            {"\x00\x00\x00\x00\x01" + strings.Repeat("a", 19), "24 bytes, schema id 1", "24 bytes, schema id 1"},
-		"JSON Schema":     {"\x00\x00\x00\x00\x01" + `{"id":1}`, `{"id":9}`, `{"id":1}`},
-		"a long":          {"\x00\x00\x01\x8c\x10\x20\x30\x40", "8 bytes", "8 bytes"},
-		"binary":          {"\x89\xff\x02\x03", "4 bytes", "4 bytes"},
+		"Avro": {"\x00\x00\x00\x00\x01" + strings.Repeat("a", 19), "24 bytes, schema id 1",
+			"24 bytes, schema id 1"},
+		"JSON Schema": {"\x00\x00\x00\x00\x01" + `{"id":1}`, `{"id":9}`, `{"id":1}`},
+		"a long":      {"\x00\x00\x01\x8c\x10\x20\x30\x40", "8 bytes", "8 bytes"},
+		"binary":      {"\x89\xff\x02\x03", "4 bytes", "4 bytes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := Take([]byte(row.in))

@@ -44,7 +44,8 @@ func TestCausesOfDatabases(t *testing.T) {
 	common := map[string]string{"connection.url": server.URL, "value.converter": harness.JSONConverter}
 	source := harness.With(common, "name", "in", "connector.class", "JdbcSource", "connection.user",
 		"${file:"+secrets+":user}", "mode", "incrementing", "incrementing.column.name", "id", "topic.prefix", prefix,
-		"table.whitelist", "orders", "poll.interval.ms", "50", "connection.attempts", "1000", "connection.backoff.ms", "100")
+		"table.whitelist", "orders", "poll.interval.ms", "50", "connection.attempts", "1000", "connection.backoff.ms",
+		"100")
 	w.Put("in", source)
 	w.Put("out", harness.With(common, "name", "out", "connector.class", "JdbcSink", "connection.user", server.User,
 		"topics", prefix+"orders", "table.name.format", "copy", "max.retries", "0"))
@@ -76,7 +77,8 @@ func TestCausesOfDatabases(t *testing.T) {
 	copied(2)
 
 	execute("ALTER TABLE copy RENAME TO renamed; INSERT INTO orders VALUES (3)")
-	w.WaitTrace("out", "RUNNING FAILED", "does not exist", "\nCreate the table or restore its name", "table.name.format")
+	w.WaitTrace("out", "RUNNING FAILED", "does not exist", "\nCreate the table or restore its name",
+		"table.name.format")
 	execute("ALTER TABLE renamed RENAME TO copy")
 	w.Request(204, "POST", "/connectors/out/tasks/0/restart", nil)
 	copied(3)
@@ -88,7 +90,8 @@ func TestCausesOfDatabases(t *testing.T) {
 		len(check.Errors) == 0 || !strings.HasPrefix(check.Errors[0].Message, reference) {
 		t.Errorf("the check is %+v, %v", check, err)
 	}
-	if refusal := w.Request(400, "PUT", "/connectors/in/config", source); !strings.Contains(refusal, `error(s):\n`+reference) {
+	if refusal := w.Request(400, "PUT", "/connectors/in/config", source); !strings.Contains(refusal,
+		`error(s):\n`+reference) {
 		t.Errorf("the refusal is %s", refusal)
 	}
 	w.Request(204, "POST", "/connectors/in/tasks/0/restart", nil)

@@ -33,7 +33,8 @@ func TestNoMatchAndAvroPreviews(t *testing.T) {
 	harness.AppendLines(t, rows, "id,name", "1,Anna")
 	w.Put("in", harness.With(map[string]string{"name": "in", "connector.class": "CsvSource", "dir": in, "topic": topic,
 		"scan.interval.ms": "100"}, avro...))
-	w.WaitTrace("in", "RUNNING", "Waiting: no file in "+in+" matches *.csv (setting pattern); it has EXPORT.CSV\nCorrect")
+	w.WaitTrace("in", "RUNNING",
+		"Waiting: no file in "+in+" matches *.csv (setting pattern); it has EXPORT.CSV\nCorrect")
 	if err := os.Rename(rows, filepath.Join(in, "export.csv")); err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +49,8 @@ func TestNoMatchAndAvroPreviews(t *testing.T) {
 		"transforms.c.type", "org.apache.kafka.connect.transforms.Cast$Value", "transforms.c.spec", "name:int32",
 		"errors.tolerance", "all", "errors.deadletterqueue.topic.name", topic+"-dead")
 	w.Put("out", harness.With(sink, "errors.deadletterqueue.topic.replication.factor", "5"))
-	w.WaitTrace("out", "RUNNING FAILED", "Exception: errors.deadletterqueue.topic.replication.factor is 5, but Kafka has",
+	w.WaitTrace("out", "RUNNING FAILED",
+		"Exception: errors.deadletterqueue.topic.replication.factor is 5, but Kafka has",
 		"\nSet errors.deadletterqueue.topic.replication.factor=-1")
 	sink["errors.deadletterqueue.topic.replication.factor"] = "-1"
 	w.Put("out", sink)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors/internal/plaintext"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/charset"
 )
 
@@ -76,7 +77,9 @@ func wellFormed(rows Rows, row []byte, file *plaintext.File) error {
 // or how much of it to skip.
 func (r *reader) bad(row []byte, cause error) (int, error) {
 	if !r.skip {
-		return 0, r.rowError(fmt.Errorf("%w (%s=%s leaves such rows out)", cause, onErrorKey, onErrorSkip))
+		err := r.rowError(fmt.Errorf("%w (%s=%s leaves such rows out)", cause, onErrorKey, onErrorSkip))
+		return 0, advice.With(err, advice.BadRecord, advice.Restart(
+			"Correct the row in the file, or the setting that describes its format, then restart the task."))
 	}
 	r.skipped++
 	if now := time.Now(); now.Sub(r.told) >= time.Second { // a file of the wrong format must not flood the log

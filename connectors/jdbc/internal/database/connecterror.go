@@ -63,7 +63,8 @@ func (e *ConnectError) Advice() advice.Advice {
 		cause, cure = advice.TLS, advice.Edit("Name the database's certificate authority in connection.url, "+
 			"and use a host name that its certificate has.", urlSetting)
 	case NoTable(e.err), code(e.err) == "3D000":
-		cause, cure = advice.NotFound, advice.Edit("Create the database, or correct its name in connection.url.", urlSetting)
+		cause, cure = advice.NotFound, advice.Edit("Create the database, or correct its name in connection.url.",
+			urlSetting)
 	case Transient(e.err):
 		cause, cure = advice.Unreachable, advice.Edit("Check that the database runs and that the worker can reach it, "+
 			"or correct connection.url.", urlSetting)

@@ -17,7 +17,7 @@ func (e *statementError) Advice() advice.Advice {
 func (e *statementError) DescribesCause() {}
 
 // adviseMissingTable adds the cures to the error about a missing table. canCreate reports whether the records have a
-// schema from which auto.create can create it. That cure comes last: after a rename it splits the rows over two tables.
+// schema from which auto.create can create it. That cure is last: after a rename it splits the rows over two tables.
 func adviseMissingTable(err error, canCreate bool) error {
 	cures := []advice.Cure{
 		advice.Restart("Create the table or restore its name, then restart the task."),
