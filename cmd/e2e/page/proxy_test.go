@@ -59,7 +59,7 @@ func TestBehindNginx(t *testing.T) {
 	w := harness.StartWorker(t, harness.DistributedProps(t, harness.EmbeddedBroker(t),
 		"rest.ui.enable", "true", "rest.trusted.proxies", "127.0.0.2"))
 	w.Put("orders", harness.FileSink("orders", filepath.Join(t.TempDir(), "out"), "orders"))
-	w.WaitState("orders", "RUNNING")
+	w.WaitState("orders", "RUNNING RUNNING")
 	port := startNginx(t, fmt.Sprintf(`
 		location / { proxy_pass %[1]s; }
 		location /troupe/ {
@@ -70,10 +70,10 @@ func TestBehindNginx(t *testing.T) {
 
 	b.Open(proxy + "/ui/#/c/orders/")
 	b.Click("Pause")
-	w.WaitState("orders", "PAUSED")
+	w.WaitState("orders", "PAUSED PAUSED")
 	b.Open(proxy + "/troupe/ui/#/c/orders/")
 	b.Click("Resume")
-	w.WaitState("orders", "RUNNING")
+	w.WaitState("orders", "RUNNING RUNNING")
 	events := w.Request(200, "GET", "/connectors/orders/events", nil)
 	if strings.Count(events, `"from":"127.0.0.1"`) < 3 || strings.Contains(events, "127.0.0.2") {
 		t.Errorf("the events do not name the client of each request: %s", events)
