@@ -5,7 +5,7 @@ import { html } from "./html.js";
 const repository = "https://github.com/troupeio/troupe/blob/main/";
 
 export const docs = {
-  account: "docs/delivery.md#an-account-of-every-record",
+  account: "docs/delivery.md#record-accounting",
   clustering: "docs/clustering.md",
   connectors: "docs/connectors.md",
   deadLetters: "docs/delivery.md#dead-letters",
