@@ -140,7 +140,8 @@ func TestKeepsTwentyConfigurations(t *testing.T) {
 
 func TestStoredFormat(t *testing.T) {
 	want := []store.Revision{
-		{Number: 1, At: 1798279200000, Offset: 4, User: "ann", From: "10.0.0.7", Config: map[string]string{"name": "a/b"}},
+		{Number: 1, At: 1798279200000, Offset: 4, User: "ann", From: "10.0.0.7",
+			Config: map[string]string{"name": "a/b"}},
 		{Number: 2, At: 1798279260000, Offset: 9},
 	}
 	topic, client := newTopic(t)

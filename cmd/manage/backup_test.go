@@ -23,7 +23,8 @@ func TestStoredExportOpens(t *testing.T) {
 		t.Fatal(err)
 	}
 	k := b.Connectors[0]
-	if b.KafkaID != "MkU3OEVBNTcwNTJENDM2Qk" || k.Type != "source" || k.State != "PAUSED" || k.Config["file"] != "in.txt" {
+	if b.KafkaID != "MkU3OEVBNTcwNTJENDM2Qk" || k.Type != "source" || k.State != "PAUSED" ||
+		k.Config["file"] != "in.txt" {
 		t.Errorf("got %+v", b)
 	}
 	got, err := json.Marshal(offsetSetOf(k.Offsets).replacing(offsetSet{`{"filename":"old"}`: `{"position":1}`}))

@@ -128,7 +128,8 @@ func (s offsetSet) replacing(old offsetSet) (body restapi.Offsets) {
 	}
 	maps.Copy(all, s)
 	for _, partition := range slices.Sorted(maps.Keys(all)) {
-		body.Offsets = append(body.Offsets, restapi.Offset{Partition: []byte(partition), Offset: []byte(all[partition])})
+		body.Offsets = append(body.Offsets,
+			restapi.Offset{Partition: []byte(partition), Offset: []byte(all[partition])})
 	}
 	return body
 }

@@ -146,6 +146,9 @@ func (im *importer) createStopped(ctx context.Context, k *savedConnector) (bool,
 	} else if err != nil {
 		return false, err
 	}
+	if err := checkUnmasked(current.Config); err != nil {
+		return false, err
+	}
 	same := len(changedKeys(current.Config, k.Config)) == 0
 	if im.replace {
 		err := im.setState(ctx, k.Name, stopped, "stopped for the import") // waits for the last commit

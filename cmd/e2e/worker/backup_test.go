@@ -61,7 +61,8 @@ func TestExportAndImport(t *testing.T) {
 	runAgainst(t, second, 0, []string{"import", file}, source+"  imported with 1 offset; RUNNING",
 		sink+"  imported with 1 offset; RUNNING", paused+"  imported without offsets; PAUSED")
 	harness.WaitFile(t, out, lines[:200])
-	if got := second.Request(200, "GET", harness.ConnectorPath(paused)+"/config", nil); !strings.Contains(got, "s3cret") {
+	got := second.Request(200, "GET", harness.ConnectorPath(paused)+"/config", nil)
+	if !strings.Contains(got, "s3cret") {
 		t.Errorf("the secret was not carried: %s", got)
 	}
 	runAgainst(t, second, 0, []string{"import", file}, source+"  exists and is RUNNING; unchanged")
@@ -136,7 +137,8 @@ func TestHistoryAndRollback(t *testing.T) {
 			runAgainst(t, w, 1, []string{"rollback", name, "3"}, "has no revision 3")
 			runAgainst(t, w, 0, []string{"rollback", name, "4"}, "rolled back to revision 4; RUNNING")
 			want, _ := json.Marshal(config(4))
-			if got := w.Request(200, "GET", harness.ConnectorPath(name)+"/config", nil); !harness.SameJSON(t, got, string(want)) {
+			got := w.Request(200, "GET", harness.ConnectorPath(name)+"/config", nil)
+			if !harness.SameJSON(t, got, string(want)) {
 				t.Errorf("the configuration is %s, want %s", got, want)
 			}
 			harness.AppendLines(t, in, "after")
