@@ -31,6 +31,7 @@ type Metrics struct {
 	CommitSeq            atomic.Int64
 	Partitions           atomic.Int64
 	PutRetries           atomic.Int64
+	RequestedRestarts    atomic.Int64
 	RunFailures          atomic.Int64 // failures that ended a run, except those of a record, which Errors counts
 	StalledSince         atomic.Int64 // epoch ms; 0: it is not
 	Newest               atomic.Int64 // source: timestamp of the newest record, or when it was polled; 0: there was none

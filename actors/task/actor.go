@@ -83,6 +83,7 @@ func (a *taskActor) Receive(c actor.Context) {
 			a.run.gate.Set(m.Paused)
 		}
 	case Restart:
+		a.common.Metrics.RequestedRestarts.Add(1)
 		a.supervisor.Restart(c)
 	case Stop:
 		if a.run != nil {

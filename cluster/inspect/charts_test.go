@@ -75,9 +75,9 @@ func TestMarks(t *testing.T) {
 		e.At = time.Unix(int64(i), 0)
 		events.Add("c", e)
 	}
-	got, err := json.Marshal(marksOf(events.Of("c"), time.Unix(1, 0)))
+	got, err := json.Marshal(withRestart(withRestart(marksOf(events.Of("c"), time.Unix(1, 0)), 0, 15), 15, 15))
 	want := `[{"at":3,"what":"changed","user":"ann","settings":"topics"},{"at":5,"what":"restarted","task":0},` +
-		`{"at":6,"what":"moved","task":0,"node":"b"}]`
+		`{"at":6,"what":"moved","task":0,"node":"b"},{"at":22,"what":"restarted"}]`
 	if err != nil || string(got) != want {
 		t.Errorf("got %s, %v; want %s", got, err, want)
 	}

@@ -50,6 +50,9 @@ func (in *Inspector) Series(ctx context.Context, name string) (cluster.Series, e
 		if v.LagKnown {
 			out.Lags[i] = &v.Lag
 		}
+		if v.Restarted {
+			out.Marks = withRestart(out.Marks, out.Start+int64(i)*out.Step, out.Step)
+		}
 	}
 	return out, nil
 }
@@ -87,6 +90,18 @@ func rates(values []series.Value, width int) []*float64 {
 		}
 	}
 	return out
+}
+
+// withRestart adds a restart in the middle of a step, unless an event has marked one in that step.
+func withRestart(marks []cluster.Mark, start, step int64) []cluster.Mark {
+	if slices.ContainsFunc(marks, func(m cluster.Mark) bool {
+		return m.What == "restarted" && m.At >= start && m.At < start+step
+	}) {
+		return marks
+	}
+	mark := cluster.Mark{At: start + step/2, What: "restarted"}
+	i, _ := slices.BinarySearchFunc(marks, mark, func(a, b cluster.Mark) int { return cmp.Compare(a.At, b.At) })
+	return slices.Insert(marks, i, mark)
 }
 
 // marksOf selects the events since a time that explain a change in a chart.

@@ -27,6 +27,8 @@ type Value struct {
 	Errors   int64
 	LagKnown bool
 	Lag      int64
+	// Restarted reports that a task was restarted on request. It is valid even if the value is not known.
+	Restarted bool
 }
 
 // total adds up the points of one step.
@@ -34,11 +36,12 @@ type total struct {
 	records, errors, lag           int64
 	stayed, arrived, left, wanted  int
 	sampled, isNew, hasLag, lagGap bool
+	restarted                      bool
 	wholeLag                       *int64 // replaces lag
 }
 
 func (t *total) add(p Point) {
-	t.sampled, t.isNew = true, t.isNew || p.New
+	t.sampled, t.isNew, t.restarted = true, t.isNew || p.New, t.restarted || p.Restarted
 	t.records += int64(p.Records)
 	t.errors += int64(p.Errors)
 	t.stayed += int(p.Stayed)
@@ -61,9 +64,9 @@ func (t *total) add(p Point) {
 func (t *total) value() Value {
 	atStart, atEnd := t.isNew || t.stayed+t.left >= t.wanted, t.stayed+t.arrived >= t.wanted
 	if !t.sampled || !atStart || !atEnd {
-		return Value{}
+		return Value{Restarted: t.restarted}
 	}
-	v := Value{Known: true, Records: t.records, Errors: t.errors}
+	v := Value{Known: true, Records: t.records, Errors: t.errors, Restarted: t.restarted}
 	if t.wholeLag != nil {
 		v.LagKnown, v.Lag = true, *t.wholeLag
 	} else if t.hasLag && !t.lagGap {

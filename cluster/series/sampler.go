@@ -33,6 +33,7 @@ type Sampler struct {
 type sampledTask struct {
 	connector       string
 	records, errors int64
+	restarts        int64
 	seen            bool // the last sample included the task
 }
 
@@ -96,6 +97,9 @@ func (s *Sampler) sample(node Node, now time.Time) map[string]Point {
 		}
 		records, errors := m.Written.Load()+m.Sent.Load(), m.Errors.Load()+m.PutRetries.Load()+m.RunFailures.Load()
 		p.Records, p.Errors = addCapped(p.Records, records-task.records), addCapped(p.Errors, errors-task.errors)
+		if restarts := m.RequestedRestarts.Load(); restarts > task.restarts {
+			p.Restarted, task.restarts = true, restarts
+		}
 		switch {
 		case running[m] && task.seen:
 			p.Stayed++

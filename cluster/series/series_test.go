@@ -212,7 +212,8 @@ func TestLagAndErrors(t *testing.T) {
 		}
 		first.Errors.Add(3)
 		second.RunFailures.Add(1)
-		check(Value{Known: true, Errors: 4})
+		second.RequestedRestarts.Add(1)
+		check(Value{Known: true, Errors: 4, Restarted: true})
 		p0, p1 := connectors.TopicPartition{Topic: "t"}, connectors.TopicPartition{Topic: "t", Partition: 1}
 		first.Lag.Assign(p0)
 		second.Lag.Assign(p1)

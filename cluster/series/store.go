@@ -48,6 +48,8 @@ type Point struct {
 
 	Sampled bool `json:"p,omitempty"` // false: the node ran no task of the connector, or took no sample
 	New     bool `json:"n,omitempty"` // the tasks that arrived have new configurations, so they ran nowhere before
+	// Restarted reports that a task was restarted on request, which does not always change its status.
+	Restarted bool `json:"q,omitempty"`
 	// WholeLag reports that Lag is that of the whole connector, measured in Kafka because tasks have failed.
 	WholeLag bool `json:"k,omitempty"`
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/restapi"
 )
 
 // TestSeriesOutlivesItsNode kills the node that sampled a sink, and reads the samples from the other node.
@@ -22,10 +23,12 @@ func TestSeriesOutlivesItsNode(t *testing.T) {
 	harness.ProduceLines(t, c.Addr, name, lines...)
 	c.Create(map[string]map[string]string{name: harness.FileSink(name, out, name)})
 	harness.WaitFile(t, out, lines)
+	c.Nodes[0].WaitAccount(name, 1, restapi.Account{In: 45, Acknowledged: 45})
 	owner, other := c.Nodes[0], c.Nodes[1]
 	if !strings.Contains(owner.Request(200, "GET", "/cluster/tasks", nil), name) {
 		owner, other = other, owner
 	}
+	other.Request(204, "POST", harness.ConnectorPath(name)+"/tasks/0/restart", nil)
 	charted := func() string {
 		var s cluster.Series
 		text := other.Request(200, "GET", harness.ConnectorPath(name)+"/series", nil)
@@ -38,7 +41,8 @@ func TestSeriesOutlivesItsNode(t *testing.T) {
 				records += *rate * float64(s.Step)
 			}
 		}
-		if math.Round(records) != 45 || len(s.Rates) != 240 || s.Rates[0] != nil || s.Marks[0].What != "created" {
+		if math.Round(records) != 45 || len(s.Rates) != 240 || s.Rates[0] != nil || !strings.Contains(text, `"created"`) ||
+			!strings.Contains(text, `"restarted"`) {
 			return fmt.Sprintf("%v records in %s", records, text)
 		}
 		return ""

@@ -52,6 +52,7 @@ var securedRuns = []securedRun{
 	{line: "set sink file=out2", want: `file  out -> out2\nsink  changed; RUNNING`},
 	{line: "history sink", want: `2 +.* alice +changed file\n +1 +.* alice +created`},
 	{line: "rollback sink --no-wait", want: `file  out2 -> out\nsink  rolled back to revision 1`},
+	{line: "rollback sink 2", want: `rolled back to revision 2; RUNNING`},
 	{line: "export --file saved.json", want: `Exported 1 connector`},
 	{line: "import saved.json", want: `sink  exists and is RUNNING; unchanged`},
 	{line: "restart sink", want: `restarted; RUNNING`},
