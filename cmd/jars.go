@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/connectors/configprovider"
 	"github.com/troupeio/troupe/connectors/jar"
 	"github.com/troupeio/troupe/internal/clientplugin"
+	"github.com/troupeio/troupe/internal/secretstore"
 )
 
 // jars are the plugins of plugin.path, which are searched for while the worker starts. The
@@ -21,6 +22,8 @@ type jars struct {
 	search sync.WaitGroup
 	// onlyLook keeps plugins from being asked for their settings, for which a JVM is started.
 	onlyLook bool
+	// stores are the built-in config providers that a jar of the same class name would replace.
+	stores secretstore.Set
 }
 
 // open has a registry find the plugins of plugin.path. It waits for the search only where
@@ -48,14 +51,22 @@ func (j *jars) plugins(ctx context.Context) []connectors.Plugin {
 	return list
 }
 
-// providers has a worker's config providers found that are on plugin.path.
-func (j *jars) providers(ctx context.Context, reg *connectors.Registry) configprovider.Option {
+// providers finds config providers on plugin.path, and then among those for secret stores. An installed jar comes
+// first, because a short name such as VaultConfigProvider may have meant it before.
+func (j *jars) providers(ctx context.Context, reg *connectors.Registry, log *slog.Logger) configprovider.Option {
 	return configprovider.WithFinder(func(class string) configprovider.Factory {
-		if j.set == nil {
+		if j.set != nil {
+			reg.Await(ctx)
+			if factory := j.set.Provider(class); factory != nil {
+				return factory
+			}
+		}
+		if !secretstore.Has(class) {
 			return nil
 		}
-		reg.Await(ctx)
-		return j.set.Provider(class)
+		return func(params map[string]string, prefix string) (configprovider.Provider, error) {
+			return j.stores.Open(class, params, prefix, log)
+		}
 	})
 }
 
@@ -91,8 +102,9 @@ func (j *jars) metrics(ctx context.Context) []telemetry.Sample {
 	return out
 }
 
-// close ends the search, and every JVM.
+// close ends the search, every JVM, and the providers for secret stores.
 func (j *jars) close() {
+	j.stores.Close()
 	if j.set != nil {
 		j.cancel()
 		j.search.Wait()

@@ -27,7 +27,7 @@ type loaded struct {
 // and the doctor have no other checks of settings than these. Settings is nil if what is
 // wrong doesn't let anything else be looked at.
 func load(ctx context.Context, mode workerconfig.Mode, props map[string]string, reg *connectors.Registry, j *jars, log *slog.Logger) (l loaded, wrong workerconfig.Problems) {
-	l.Settings, l.resolver, wrong = workerconfig.Load(ctx, mode, props, reg, log, j.providers(ctx, reg))
+	l.Settings, l.resolver, wrong = workerconfig.Load(ctx, mode, props, reg, log, j.providers(ctx, reg, log))
 	if l.Settings == nil {
 		return l, wrong
 	}

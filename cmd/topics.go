@@ -100,7 +100,7 @@ func topicSettings(ctx context.Context, props map[string]string, reg *connectors
 	if err := j.open(ctx, props, reg, log); err != nil {
 		return nil, nil, err
 	}
-	s, resolver, problems := workerconfig.Load(ctx, workerconfig.Distributed, props, reg, log, j.providers(ctx, reg))
+	s, resolver, problems := workerconfig.Load(ctx, workerconfig.Distributed, props, reg, log, j.providers(ctx, reg, log))
 	var ours workerconfig.Problems
 	for _, p := range problems {
 		_, ofClient := kafkaclient.Lookup(kafkaclient.Admin, p.Setting)

@@ -149,13 +149,16 @@ func (r *Registry) Choose(c Choice) (*Plugin, bool) {
 func (r *Registry) choose(c Choice) (p *Plugin, settled bool) {
 	fits := func(list []*Plugin) (out []*Plugin) {
 		for _, p := range list {
-			if len(c.Kinds) == 0 || slices.Contains(c.Kinds, p.Kind) {
+			if (len(c.Kinds) == 0 || slices.Contains(c.Kinds, p.Kind)) && !r.isDenied(p) {
 				out = append(out, p)
 			}
 		}
 		return out
 	}
 	name := strings.TrimSpace(c.Name)
+	if r.Denied(c) != nil {
+		return nil, true
+	}
 	own := fits(r.byName[name])
 	if len(own) > 0 && r.search == nil {
 		return own[0], true

@@ -8,6 +8,7 @@ import (
 	"github.com/troupeio/troupe/codec"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // Class is the kind of a failure; it decides what the supervisor does.
@@ -142,6 +143,8 @@ func statedClass(err error) Class {
 			return e.Class
 		case *wrapped:
 			return e.class
+		case *confine.Error:
+			return Configuration
 		case *data.Error, *data.SchemaError:
 			return Poison
 		case *codec.Error:

@@ -121,6 +121,7 @@ type Registry struct {
 	defs    map[*Plugin]func() *configdef.Def // theirs, made once
 	byName  map[string][]*Plugin              // class or alias; an alias of several classes is dropped
 	native  bool                              // the worker prefers them to installed jars
+	denied  atomic.Pointer[[]string]          // the patterns of [Registry.Deny]; nil: none
 
 	search func(ctx context.Context) []Plugin // nil: there are no others
 	turn   chan struct{}                      // held by whoever searches
@@ -198,6 +199,14 @@ func (r *Registry) Connector(name string) (*Plugin, bool) {
 // All returns the plugins as REST lists them: sinks, sources, transformations,
 // predicates, converters, header converters, each by class.
 func (r *Registry) All() []*Plugin {
+	if r.denied.Load() == nil {
+		return r.installed()
+	}
+	return slices.DeleteFunc(slices.Clone(r.installed()), r.isDenied)
+}
+
+// installed is [Registry.All] including the denied plugins.
+func (r *Registry) installed() []*Plugin {
 	if f := r.found.Load(); f != nil {
 		return f.all
 	}

@@ -9,6 +9,7 @@
 #   pgbouncer    Debian's PgBouncer
 #   mariadb      Debian's MariaDB
 #   mysql        MySQL from conda-forge, with micromamba; Debian has no MySQL
+#   vault        HashiCorp Vault from conda-forge, with micromamba
 #   chromium     Debian's Chromium and a font
 #   nginx        Debian's nginx, as a proxy for the web UI
 #   iproute2     the command ip, for network namespaces
@@ -29,6 +30,7 @@ cd "$(dirname "$0")/.."
 
 mysql_version=8.4.2
 mongodb_version=8.0.23
+vault_version=1.21.4
 older_kafka_versions=(3.9.1 2.8.2) # as in internal/testrig/kafkatest
 python_modules=(fastavro==1.12.1 jsonschema==4.25.1 protobuf==6.33.0)
 validator=kubernetes-validate==1.34.1
@@ -37,13 +39,14 @@ cache="${TROUPE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/troupe}"
 venv="$cache/python"
 validator_dir="$cache/kubernetes-validate"
 mongodb_dir="$cache/mongodb-$mongodb_version"
+vault_dir="$cache/vault-$vault_version"
 mysql_dir="$cache/mysql-$mysql_version"
 if [ "$(id -u)" = 0 ]; then
   # Root's tests run the server as another user, who cannot read root's home directory.
   mysql_dir="/opt/troupe/mysql-$mysql_version"
 fi
 
-all=(kafka postgresql pgbouncer mariadb mysql chromium nginx iproute2 python node clients)
+all=(kafka postgresql pgbouncer mariadb mysql vault chromium nginx iproute2 python node clients)
 [ $# -gt 0 ] || set -- "${all[@]}"
 all+=(mongodb older-kafka dist packages gate)
 for part; do
@@ -216,6 +219,12 @@ for part; do
       report "could not install the Python module $validator"
     ;;
   gate) scripts/web.sh install || report "could not install the web UI's linters" ;;
+  vault)
+    have "${TROUPE_TEST_VAULT:-vault}" || [ -e "$vault_dir/.complete" ] ||
+      conda_install "vault=$vault_version" "$vault_dir" ||
+      report "install conda-forge's package vault: put micromamba on PATH and run this script again," \
+        "or name a vault in TROUPE_TEST_VAULT"
+    ;;
   python) have_venv || install_venv || report "could not install the Python modules ${python_modules[*]}" ;;
   esac
 done

@@ -124,13 +124,12 @@ const docsSASL = `Mechanisms and what they need in ` + "`sasl.jaas.config`" + `:
 | PLAIN | ` + "`" + plainModule + "`" + ` | ` + "`username`, `password`" + ` |
 | SCRAM-SHA-256, SCRAM-SHA-512 | ` + "`" + scramModule + "`" + ` | ` + "`username`, `password`, `tokenauth`" + ` |
 | OAUTHBEARER | ` + "`" + oauthModule + "`" + ` | ` + "`clientId`, `clientSecret`, `scope`, `extension_<name>`, `ssl.*` for the token endpoint" + `; without an endpoint ` + "`unsecuredLoginStringClaim_sub`" + ` and similar options create an unsecured token for development |
-| AWS_MSK_IAM | ` + "`" + iamModule + "`" + ` | ` + "`awsProfileName`" + `; assuming a role is not supported |
+| AWS_MSK_IAM | ` + "`" + iamModule + "`" + ` | ` + "`awsProfileName`; to assume a role `awsRoleArn`, `awsRoleSessionName`, `awsRoleExternalId`, `awsStsRegion`, " +
+	"`awsRoleAccessKeyId`, `awsRoleSecretAccessKey`, `awsRoleSessionToken`" + ` |
 | GSSAPI | ` + "`" + kerberosModule + "`" + ` | ` + "`useKeyTab=true`, `keyTab`, `principal`, `serviceName`" + `; ticket caches are refused |
 
-AWS credentials come, in this order, from ` + "`AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`" + `; the shared
-credentials and config files (` + "`AWS_PROFILE`, `AWS_SHARED_CREDENTIALS_FILE`, `AWS_CONFIG_FILE`" + `; keys only, no roles, no single
-sign-on); the container credentials endpoint (` + "`AWS_CONTAINER_CREDENTIALS_RELATIVE_URI` or `_FULL_URI`" + `); the instance metadata service, version
-2. The region is read from the broker's name, else from ` + "`AWS_REGION` or `AWS_DEFAULT_REGION`" + `. Kerberos reads
+AWS credentials come from [the AWS SDK's default chain](secrets.md#aws-credentials), which includes web identity and roles.
+The region is read from the broker's name, else from ` + "`AWS_REGION` or `AWS_DEFAULT_REGION`" + `. Kerberos reads
 ` + "`-Djava.security.krb5.conf`, else `KRB5_CONFIG`, else `/etc/krb5.conf`" + `.
 
 ` + docsHandlers

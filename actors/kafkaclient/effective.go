@@ -42,7 +42,9 @@ func withPrefix(all map[string]string, prefix string) map[string]string {
 func layer(kind Kind, worker, connector, builtIn map[string]string) map[string]string {
 	builtIn["bootstrap.servers"] = bootstrapOf(worker)
 	maps.Copy(builtIn, withPrefix(worker, kind.String()+"."))
-	maps.Copy(builtIn, Overrides(kind, connector))
+	overrides := Overrides(kind, connector)
+	maps.Copy(builtIn, overrides)
+	markRefusedFiles(builtIn, kind, overrides)
 	return builtIn
 }
 

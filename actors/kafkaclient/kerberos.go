@@ -2,6 +2,7 @@ package kafkaclient
 
 import (
 	"cmp"
+	"errors"
 	"strings"
 
 	"github.com/jcmturner/gokrb5/v8/client"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/kerberos"
 
 	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // kerberos builds GSSAPI from a key tab. A ticket cache, a password prompt and a
@@ -46,8 +48,12 @@ func (l *saslLogin) kerberos(m loginModule) (sasl.Mechanism, error) {
 	if err != nil {
 		return nil, configdef.ErrorOn(jaasName, "reading the Kerberos configuration %s: %v", conf, err)
 	}
-	path = strings.TrimPrefix(strings.TrimPrefix(path, "file://"), "file:")
-	tab, err := keytab.Load(path)
+	path = keytabPath(path)
+	tab := keytab.New()
+	data, err := confine.ReadCredentials(path)
+	if err == nil && tab.Unmarshal(data) != nil {
+		err = errors.New("it is not a valid keytab") // the library's error quotes the file
+	}
 	if err != nil {
 		return nil, bad("reading keyTab %s: %v", path, err)
 	}
@@ -61,4 +67,9 @@ func (l *saslLogin) kerberos(m loginModule) (sasl.Mechanism, error) {
 	// Active Directory refuses the FAST negotiation that the library starts with.
 	c := client.NewWithKeytab(user, realm, tab, settings, client.DisablePAFXFAST(true))
 	return kerberos.Auth{Client: c, Service: service}.AsMechanismWithClose(), nil
+}
+
+// keytabPath returns the path in the option keyTab, which may be a file URL.
+func keytabPath(option string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(option, "file://"), "file:")
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/troupeio/troupe/internal/testrig/awstest"
 )
 
 // firstMessage is what a client with these properties first says to a broker.
@@ -134,55 +136,24 @@ func TestOtherTokens(t *testing.T) {
 	}
 }
 
+// TestAWS checks which credentials sign the login. Package awsauth tests the chain itself.
 func TestAWS(t *testing.T) {
-	dir := t.TempDir()
-	file := filepath.Join(dir, "credentials")
-	if err := os.WriteFile(file, []byte("# x\n[default]\naws_access_key_id = A\naws_secret_access_key=S\n[other]\naws_access_key_id=B\naws_secret_access_key=T\naws_session_token=U\n"), 0o600); err != nil {
+	server, file := awstest.Start(t), filepath.Join(t.TempDir(), "credentials")
+	if err := os.WriteFile(file, []byte("[other]\naws_access_key_id=B\naws_secret_access_key=T\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case r.URL.Path == "/latest/api/token" && r.Method == http.MethodPut:
-			_, _ = w.Write([]byte("session"))
-		case r.URL.Path == "/container" && r.Header.Get("Authorization") == "auth":
-			_, _ = w.Write([]byte(`{"AccessKeyId":"C","SecretAccessKey":"S","Token":"T"}`))
-		case r.Header.Get("X-aws-ec2-metadata-token") != "session":
-			w.WriteHeader(http.StatusUnauthorized)
-		case strings.HasSuffix(r.URL.Path, "/security-credentials/"):
-			_, _ = w.Write([]byte("role\n"))
-		case strings.HasSuffix(r.URL.Path, "/security-credentials/role"):
-			_, _ = w.Write([]byte(`{"AccessKeyId":"I","SecretAccessKey":"S","Token":"T"}`))
-		default:
-			w.WriteHeader(http.StatusNotFound)
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", file)
+	for options, key := range map[string]string{"": awstest.StaticKey, `awsProfileName="other"`: "B",
+		`awsRoleArn="arn:aws:iam::1:role/r" awsRoleSessionName="s" awsStsRegion="us-west-2"`: awstest.RoleKey,
+		`awsProfileName="none"`: ""} {
+		message, err := firstMessage(t, with("security.protocol", "SASL_SSL", "sasl.mechanism", "AWS_MSK_IAM",
+			"sasl.client.callback.handler.class", iamHandler, jaasName, iamModule+" required "+options+";"))
+		if (err == nil) != (key != "") || err == nil && !strings.Contains(message, `"x-amz-credential":"`+key+"/") {
+			t.Errorf("%s: %s, %v", options, message, err)
 		}
-	}))
-	defer srv.Close()
-	for _, row := range []struct {
-		name, profile string
-		env           map[string]string
-		key           string
-	}{
-		{"environment", "", map[string]string{"AWS_ACCESS_KEY_ID": "E", "AWS_SECRET_ACCESS_KEY": "S", "AWS_SHARED_CREDENTIALS_FILE": file}, "E"},
-		{"file", "", map[string]string{"AWS_SHARED_CREDENTIALS_FILE": file}, "A"},
-		{"profile", "", map[string]string{"AWS_SHARED_CREDENTIALS_FILE": file, "AWS_PROFILE": "other"}, "B"},
-		{"profile of the module", "other", map[string]string{"AWS_ACCESS_KEY_ID": "E", "AWS_SECRET_ACCESS_KEY": "S", "AWS_SHARED_CREDENTIALS_FILE": file}, "B"},
-		{"no such profile", "none", map[string]string{"AWS_SHARED_CREDENTIALS_FILE": file}, ""},
-		{"container", "", map[string]string{"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI": "/container", "AWS_CONTAINER_AUTHORIZATION_TOKEN": "auth"}, "C"},
-		{"instance", "", nil, "I"},
-		{"nothing", "", map[string]string{"AWS_EC2_METADATA_DISABLED": "true"}, ""},
-	} {
-		t.Run(row.name, func(t *testing.T) {
-			c := awsChain{getenv: func(n string) string { return row.env[n] }, profile: row.profile, instance: srv.URL, container: srv.URL}
-			auth, err := c.find(t.Context())
-			if auth.AccessKey != row.key || (err == nil) != (row.key != "") {
-				t.Errorf("have %q, %v", auth.AccessKey, err)
-			}
-		})
 	}
-	_, err := Options(Producer, with("security.protocol", "SASL_SSL", "sasl.mechanism", "AWS_MSK_IAM", "sasl.client.callback.handler.class", iamHandler,
-		jaasName, iamModule+` required awsRoleArn="arn:x";`), Env{})
-	if err == nil || !strings.Contains(err.Error(), "awsRoleArn is not supported") {
-		t.Errorf("a role: %v", err)
+	if r := server.Requests(); len(r) != 1 || r[0].Form.Get("RoleSessionName") != "s" {
+		t.Errorf("the requests to STS are %v", r)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/troupeio/troupe/actors/seldom"
+	"github.com/troupeio/troupe/codec/configdef"
 )
 
 // Env is what the options take from the process rather than from properties. The
@@ -42,8 +43,7 @@ type Env struct {
 	// FetchAhead is asked for less than FetchBytes, as the room for all consumers has it; nil:
 	// there is room.
 	FetchAhead func() int64
-	// Getenv replaces os.Getenv, which is asked for KRB5_CONFIG and the AWS
-	// variables.
+	// Getenv replaces os.Getenv for the variables of logins, such as KRB5_CONFIG. The AWS SDK reads its own.
 	Getenv func(string) string
 
 	own bool // the client is the worker's own
@@ -132,6 +132,9 @@ func (r Report) Log(ctx context.Context, log *slog.Logger) {
 // Files that the properties name (key stores, key tabs) are read here; token
 // endpoints are first asked when a connection needs a login.
 func Options(kind Kind, props map[string]string, env Env) (Result, error) {
+	if refusal := props[refusalProperty]; refusal != "" {
+		return Result{}, configdef.Errorf("%s", refusal)
+	}
 	b := &build{kind: kind, props: props, env: env, values: make(map[string]value, len(rows()[kind]))}
 	if b.env.Getenv == nil {
 		b.env.Getenv = osGetenv

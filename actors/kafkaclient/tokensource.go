@@ -11,13 +11,13 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/troupeio/troupe/codec/tlsconfig"
 	"github.com/troupeio/troupe/internal/certwatch"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 const (
@@ -74,7 +74,7 @@ func (l *saslLogin) cached(setting string, fetch tokenFetch) tokenSource {
 // tokenFile returns a source that reads a file each time, because another process may rotate the token.
 func tokenFile(setting, path string) tokenSource {
 	return func(context.Context) (string, error) {
-		token, err := os.ReadFile(path)
+		token, err := confine.ReadCredentials(path)
 		if err != nil {
 			return "", fmt.Errorf("reading the token of %s: %w", setting, err)
 		}

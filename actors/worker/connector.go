@@ -60,6 +60,7 @@ type connector struct {
 	info *ConnectorInfo
 	log  *slog.Logger
 
+	reload     *reloader
 	supervisor *supervise.Supervisor
 	target     connectors.TargetState
 	failed     bool         // FAILED: only a restart or STOPPED changes that
@@ -68,10 +69,11 @@ type connector struct {
 	wait       connWaiting  // of the running instance
 }
 
-func (w *Worker) connectorProps(name string, want WantedConnector, info *ConnectorInfo, waiters []chan error) *actor.Props {
+func (w *Worker) connectorProps(name string, want WantedConnector, info *ConnectorInfo, waiters []chan error,
+	reload *reloader) *actor.Props {
 	return actor.PropsFromProducer(func() actor.Actor {
 		k := &connector{w: w, name: name, want: want, info: info, target: want.Target, log: w.Log.With("connector", name),
-			waiters: waiters}
+			waiters: waiters, reload: reload}
 		k.supervisor = supervise.New(k, w.Policy)
 		return k
 	})
@@ -319,14 +321,15 @@ func (r *connRun) run() error {
 	if err != nil {
 		return configurationError("resolving the configuration of connector "+r.k.name, err)
 	}
+	r.k.reload.watch(lookup{r.k.want.Config, config, ttls})
 	choice := connectors.ConnectorChoice(config)
 	w.Registry.Await(r.ctx, choice)
 	p, ok := w.Registry.Choose(choice)
 	if !ok {
 		return w.missingPlugin(choice)
 	}
-	if reload := w.reloadAfter(config, r.k.log, func() any { return RestartConnector{Name: r.k.name} }, ttls); reload != nil {
-		defer reload.Stop()
+	if err := w.checkRestrictions(config); err != nil {
+		return err
 	}
 	r.unresolved.find(w, r.k.want.Config, config)
 	if r.first { // not again with each restart

@@ -76,6 +76,9 @@ func (w *Worker) restartTask(c actor.Context, id connectors.TaskID, rt *runningT
 // missingPlugin says that no plugin is there that a connector wants, and where it was looked
 // for.
 func (w *Worker) missingPlugin(want connectors.Choice) error {
+	if err := w.Registry.Denied(want); err != nil {
+		return Refusal{"connector.class", err}.failure()
+	}
 	e := &connectors.Error{JavaClass: connectors.ConnectException, Class: connectors.Configuration}
 	if strings.TrimSpace(want.Name) == "" {
 		e.Msg = "The connector's configuration has no connector.class"

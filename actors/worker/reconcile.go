@@ -171,7 +171,9 @@ func (w *Worker) startConnector(c actor.Context, name string) {
 	info := &ConnectorInfo{Name: name}
 	w.conns.Store(name, info)
 	w.announce(part{name, -1}, want.Version)
-	pid := c.SpawnPrefix(w.connectorProps(name, want, info, w.restarts[name]), "connector-")
+	reload := w.newReloader(part{name, -1})
+	pid := c.SpawnPrefix(w.connectorProps(name, want, info, w.restarts[name], reload), "connector-")
+	w.reloaders[pid.Id] = reload
 	delete(w.restarts, name)
 	w.connectors[name] = &runningConnector{pid: pid, version: want.version(), target: want.Target}
 	w.actors[pid.Id] = part{name, -1}
@@ -187,7 +189,9 @@ func (w *Worker) startTask(c actor.Context, h *handover, id connectors.TaskID) {
 	setThrottle(throttle, want, nil)
 	permit := w.Lease.Permit(id, want.Member, want.Epoch)
 	w.announce(part(id), want.Version)
-	pid := c.SpawnPrefix(w.taskProps(id, want, throttle, permit), "task-")
+	reload := w.newReloader(part(id))
+	pid := c.SpawnPrefix(w.taskProps(id, want, throttle, permit, reload), "task-")
+	w.reloaders[pid.Id] = reload
 	w.tasks[id] = &runningTask{pid: pid, throttle: throttle, permit: permit, version: want.version(), paused: want.Paused,
 		missing: !w.Registry.Settled(connectors.ConnectorChoice(want.Connector))}
 	w.actors[pid.Id] = part(id)

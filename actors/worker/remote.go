@@ -20,9 +20,6 @@ func (b *builder) stage(p *parts) *connectors.Stage {
 
 // close ends what runs outside of the worker.
 func (p *parts) close(ctx context.Context) error {
-	if p.reload != nil {
-		p.reload.Stop()
-	}
 	var failed []error
 	for _, s := range p.stages {
 		failed = append(failed, s.Close(ctx))

@@ -31,7 +31,7 @@ import (
 // configuration is read anew for each incarnation, so that a value behind a
 // config provider can change between two.
 func (w *Worker) taskProps(id connectors.TaskID, want WantedTask, throttle *flow.Throttle,
-	permit *lease.Permit) *actor.Props {
+	permit *lease.Permit, reload *reloader) *actor.Props {
 	info := &TaskInfo{ID: id, Created: time.Now(), Metrics: &stats.Metrics{}, History: &stats.History{}, Config: want.Connector, TaskClass: want.Config["task.class"],
 		Tap: &pipeline.Tap{Text: strings.EqualFold(strings.TrimSpace(want.Connector[TapPreviewSetting]), "text"), Hide: w.Hide}}
 	log := w.Log.With("connector", id.Connector, "task", id.Task)
@@ -52,7 +52,7 @@ func (w *Worker) taskProps(id connectors.TaskID, want WantedTask, throttle *flow
 		w.TaskCreated(id.Connector, info.Metrics)
 	}
 	w.Totals.TaskStarts.Add(1)
-	b := &builder{w: w, id: id, want: want, info: info, plugin: p}
+	b := &builder{w: w, id: id, want: want, info: info, plugin: p, reload: reload}
 	common.LeaseCause, common.CarriedRestarts = w.LeaseCause, w.placesOf(id.Connector, want.Connector).restartsOf(id.Task)
 	common.Explain, common.Suspect = b.unresolved.explain, b.unresolved.cause
 	b.common = common
@@ -75,6 +75,7 @@ type builder struct {
 	info   *TaskInfo
 	plugin *connectors.Plugin // nil: the class is unknown
 	common task.Common
+	reload *reloader // nil for a replay or a trial
 
 	unresolved unresolved
 }
@@ -88,7 +89,6 @@ type parts struct {
 	errors     *pipeline.Errors
 	logging    bool
 	stages     []*connectors.Stage // to close
-	reload     *time.Timer         // nil: what config providers gave is good for ever
 }
 
 func (b *builder) shared(ctx context.Context) (_ *parts, err error) {
@@ -105,7 +105,11 @@ func (b *builder) shared(ctx context.Context) (_ *parts, err error) {
 	if err != nil {
 		return nil, configurationError("resolving the configuration of task "+b.id.String(), err)
 	}
+	b.reload.watch(lookup{b.want.Connector, config, ttls}, lookup{b.want.Config, taskConfig, ownTTLs})
 	b.w.Registry.Await(ctx, connectors.Choices(config)...)
+	if err := b.w.checkRestrictions(config); err != nil {
+		return nil, err
+	}
 	if err := b.choose(config); err != nil {
 		return nil, err
 	}
@@ -139,7 +143,6 @@ func (b *builder) shared(ctx context.Context) (_ *parts, err error) {
 	}
 	b.info.Parts.Store(names)
 	b.info.previews.Store(b.w.Previews(config))
-	p.reload = b.w.reloadAfter(config, b.common.Log, func() any { return RestartTask{ID: b.id} }, ttls, ownTTLs)
 	return p, nil
 }
 

@@ -193,6 +193,7 @@ type Worker struct {
 	leaving    map[part]stopping
 	parts      map[string]map[int]bool       // numbers of what is wanted or here, by connector
 	actors     map[string]part               // what is here, by the ids of its actors
+	reloaders  map[string]*reloader          // by the ids of the actors that they restart
 	waiting    map[string]*time.Timer        // source connectors whose new tasks wait for former ones
 	lapsed     map[connectors.TaskID]version // ended without a lease since the last Apply of everything
 	places     map[string]places             // by connector
@@ -232,7 +233,8 @@ func New(c Config) *Worker {
 	}
 	return &Worker{Config: c, turns: make(chan struct{}, c.StartTogether), connectors: make(map[string]*runningConnector), tasks: make(map[connectors.TaskID]*runningTask), leaving: make(map[part]stopping), parts: make(map[string]map[int]bool), actors: make(map[string]part), waiting: make(map[string]*time.Timer),
 		lapsed: make(map[connectors.TaskID]version), places: make(map[string]places),
-		restarts: make(map[string][]chan error), searches: make(map[string]func())}
+		restarts: make(map[string][]chan error), searches: make(map[string]func()),
+		reloaders: make(map[string]*reloader)}
 }
 
 // ActorProps returns the recipe of the worker's actor.
@@ -336,6 +338,8 @@ func answerAll(waiters []chan error, err error) {
 // lease.
 func (w *Worker) ended(p part, who *actor.PID) {
 	delete(w.actors, who.Id)
+	w.reloaders[who.Id].stop()
+	delete(w.reloaders, who.Id)
 	if s, ok := w.leaving[p]; ok && s.pid.Equal(who) {
 		delete(w.leaving, p)
 		return

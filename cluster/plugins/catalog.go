@@ -105,6 +105,9 @@ func (p *Catalog) Validate(ctx context.Context, plugin string, config map[string
 		return nil, cluster.Errorf(400, "%s", err.Error())
 	}
 	infos, err := p.validate(ctx, config, order, false)
+	if status := statusOfCause(err); status != 0 {
+		return nil, cluster.Errorf(status, "%s", err.Error())
+	}
 	if err != nil {
 		// This endpoint shows the exception's text as it stands.
 		var lookup *configprovider.LookupError
@@ -126,6 +129,9 @@ func (p *Catalog) Validate(ctx context.Context, plugin string, config map[string
 // values, so the result has every setting that was given.
 func (p *Catalog) CheckHere(ctx context.Context, config map[string]*string) (map[string]string, error) {
 	infos, err := p.validate(ctx, config, nil, true)
+	if status := statusOfCause(err); status != 0 {
+		return nil, cluster.Errorf(status, "%s", err.Error())
+	}
 	if err != nil {
 		if class := connectors.JavaClass(err); class == connectconfig.BadRequestException || strings.HasPrefix(err.Error(), "Failed to find any class") {
 			if given := config["connector.class"]; p.Log != nil && given != nil {
@@ -252,6 +258,10 @@ func (p *Catalog) validate(ctx context.Context, config map[string]*string, order
 		resolved["connector.class"] = *class // it is looked up as it was given
 	}
 	p.Registry.Await(ctx, connectors.Choices(resolved)...)
+	refusals, err := p.withholdRefused(resolved)
+	if err != nil {
+		return configdef.Infos{}, err
+	}
 	full := maps.Clone(given)
 	for k, v := range resolved {
 		full[k] = &v
@@ -287,12 +297,15 @@ func (p *Catalog) validate(ctx context.Context, config map[string]*string, order
 		}
 	}
 	var infos configdef.Infos
-	err := recovered(func() (err error) {
+	err = recovered(func() (err error) {
 		infos, err = connectconfig.Validate(req)
 		return err
 	})
 	if err != nil && req.Hide(err.Error()) != err.Error() {
 		err = &connectors.Error{JavaClass: connectors.JavaClass(err), Class: connectors.ClassOf(err), Msg: req.Hide(err.Error())}
+	}
+	if err == nil {
+		addRefusals(&infos, refusals, given, req.Hide)
 	}
 	if err == nil && p.ExactlyOnce {
 		p.checkInterval(&infos, resolved, req.Hide)

@@ -73,7 +73,9 @@ func (p *Catalog) fatal(config map[string]string, err error) cluster.Warning {
 	if lookup, ok := errors.AsType[*configprovider.LookupError](err); ok {
 		return cluster.Warning{Setting: lookup.Setting, Message: p.Resolver.Hide(lookup.Error())}
 	}
-	switch {
+	switch _, denied := errors.AsType[deniedConnector](err); {
+	case denied:
+		return cluster.Warning{Setting: classSetting, Message: err.Error()}
 	case strings.TrimSpace(config[classSetting]) == "":
 		return cluster.Warning{Setting: classSetting, Message: classSetting + " is missing"}
 	case strings.HasPrefix(err.Error(), "Failed to find any class"):

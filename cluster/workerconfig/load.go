@@ -16,6 +16,9 @@ import (
 	"github.com/troupeio/troupe/connectors/connectconfig"
 )
 
+// fileRefresh is how often the file and directory providers are checked for changed values by default.
+const fileRefresh = 10 * time.Second
+
 // Problem is something in a worker's configuration that stops its start.
 type Problem struct {
 	Setting string // to change
@@ -50,7 +53,7 @@ func (p *Problems) Add(setting string, err error) {
 // is no problem. The resolver is that of the worker's connectors.
 func Load(ctx context.Context, m Mode, given map[string]string, reg *connectors.Registry, log *slog.Logger, opts ...configprovider.Option) (*Settings, *configprovider.Resolver, Problems) {
 	var problems Problems
-	opts = append(opts, configprovider.WithLogger(log))
+	opts = append(opts, configprovider.WithLogger(log), configprovider.WithFileRefresh(fileRefresh))
 	props, resolver, err := configprovider.ForWorker(ctx, given, opts...)
 	if err != nil {
 		problems.Add("config.providers", err)
@@ -71,6 +74,7 @@ func Load(ctx context.Context, m Mode, given map[string]string, reg *connectors.
 			return nil, resolver, problems
 		}
 	}
+	s.Notes = append(s.Notes, applyRestrictions(ctx, s, reg)...)
 	for _, key := range []string{"key.converter", "value.converter", "header.converter"} {
 		kind := connectors.ConverterKind
 		if key == "header.converter" {
@@ -80,7 +84,9 @@ func Load(ctx context.Context, m Mode, given map[string]string, reg *connectors.
 			want := connectors.PartChoice(s.Props, key, kind)
 			want.Version = "" // a worker has none for its converters
 			reg.Await(ctx, want)
-			if _, ok := reg.Choose(want); !ok {
+			if err := reg.Denied(want); err != nil {
+				problems.Add(key, configdef.InvalidValue(key, class, err.Error()))
+			} else if _, ok := reg.Choose(want); !ok {
 				problems.Add(key, fmt.Errorf("Invalid value %s for configuration %s: Class %s could not be found.%s", class, key, class, around(class)))
 			}
 		}

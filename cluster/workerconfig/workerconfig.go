@@ -85,7 +85,7 @@ func Def(m Mode) *configdef.Def {
 	} else {
 		lists = append(lists, standaloneKeys)
 	}
-	for _, list := range append(lists, troupeKeys, accessKeys, proxyKeys, loginKeys) {
+	for _, list := range append(lists, troupeKeys, accessKeys, proxyKeys, loginKeys, confineKeys) {
 		for _, k := range list {
 			if why, ok := withoutEffect[k.Name]; ok {
 				k.Doc = "No effect: " + why

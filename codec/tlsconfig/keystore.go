@@ -8,13 +8,13 @@ import (
 	"encoding/binary"
 	"encoding/pem"
 	"errors"
-	"os"
 	"slices"
 	"strings"
 
 	keystore "github.com/pavlo-v-chernykh/keystore-go/v4"
 
 	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // The messages about properties that exclude each other are Kafka's.
@@ -59,7 +59,7 @@ func (t *tlsProps) keyStore() ([]tls.Certificate, error) {
 		return nil, configdef.ErrorOn("ssl.keystore.password", "ssl.keystore.password: SSL key store is specified, but key store password is not specified.")
 	}
 	const name = "ssl.keystore.location"
-	data, err := os.ReadFile(location.text)
+	data, err := confine.ReadCredentials(location.text)
 	if err != nil {
 		return nil, configdef.ErrorOn(name, "reading ssl.keystore.location: %v", err)
 	}
@@ -117,7 +117,7 @@ func (t *tlsProps) trustStore() ([]*x509.Certificate, error) {
 		return nil, configdef.ErrorOn("ssl.truststore.password", "ssl.truststore.password: %s", pemPassword)
 	}
 	const name = "ssl.truststore.location"
-	data, err := os.ReadFile(location.text)
+	data, err := confine.ReadCredentials(location.text)
 	if err != nil {
 		return nil, configdef.ErrorOn(name, "reading ssl.truststore.location: %v", err)
 	}

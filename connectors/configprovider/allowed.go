@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 const allowedPathsParam = "allowed.paths"
@@ -45,7 +46,7 @@ func parseAllowedPaths(value, setting string) (allowedPaths, error) {
 // a link out of the allowed path.
 func (a allowedPaths) open(path string) (f *os.File, ok bool, err error) {
 	if a == nil {
-		f, err = os.Open(path)
+		f, err = confine.Open(path)
 		return f, true, err
 	}
 	path = filepath.Clean(path)
@@ -60,6 +61,10 @@ func (a allowedPaths) open(path string) (f *os.File, ok bool, err error) {
 		root, err := filepath.EvalSymlinks(allowed)
 		if err != nil || !inside(real, root) {
 			continue
+		}
+		if confine.Active() {
+			f, err := confine.Open(real)
+			return f, true, err
 		}
 		f, err := openBelow(root, real)
 		return f, true, err

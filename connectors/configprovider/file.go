@@ -1,11 +1,12 @@
 package configprovider
 
 import (
+	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/codec/configtext"
 	"github.com/troupeio/troupe/codec/properties"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // fileProvider is org.apache.kafka.common.config.provider.FileConfigProvider:
@@ -20,6 +22,7 @@ import (
 type fileProvider struct {
 	allowed allowedPaths
 	logger  *slog.Logger
+	ttl     time.Duration
 	warned  sync.Map // path and key of values with a slip
 }
 
@@ -28,7 +31,35 @@ func (o *options) newFile(params map[string]string, prefix string) (Provider, er
 	if err != nil {
 		return nil, err
 	}
-	return &fileProvider{allowed: allowed, logger: o.logger}, nil
+	ttl, err := o.fileTTL(params, prefix)
+	return &fileProvider{allowed: allowed, logger: o.logger, ttl: ttl}, err
+}
+
+const refreshParam = "refresh.interval.ms"
+
+// fileTTL returns the time after which a provider's files are read again.
+func (o *options) fileTTL(params map[string]string, prefix string) (time.Duration, error) {
+	ttl := o.refresh
+	if text, ok := params[refreshParam]; ok {
+		ms, err := strconv.ParseUint(strings.TrimSpace(text), 10, 31)
+		if err != nil {
+			return 0, connectors.ConfigError("Invalid value %s for configuration %s: it must be a number of "+
+				"milliseconds, or 0", text, prefix+refreshParam)
+		}
+		ttl = time.Duration(ms) * time.Millisecond
+	}
+	if ttl == 0 {
+		return NoTTL, nil
+	}
+	return ttl, nil
+}
+
+// checkConfined returns an error if the worker's settings do not let connectors read path.
+func checkConfined(path string) error {
+	if err := confine.Check(path, confine.Read); err != nil {
+		return connectors.ConfigError("%w", err)
+	}
+	return nil
 }
 
 // Get implements [Provider]. Kafka answers with the text below alone and logs
@@ -36,6 +67,9 @@ func (o *options) newFile(params map[string]string, prefix string) (Provider, er
 func (p *fileProvider) Get(_ context.Context, path string, keys []string) (map[string]string, time.Duration, error) {
 	if path == "" {
 		return nil, NoTTL, nil
+	}
+	if err := checkConfined(path); err != nil {
+		return nil, NoTTL, err
 	}
 	unreadable := func(err error) error {
 		p.logger.Error("Could not read properties from file "+path, "err", err)
@@ -50,7 +84,11 @@ func (p *fileProvider) Get(_ context.Context, path string, keys []string) (map[s
 		return nil, NoTTL, unreadable(err)
 	}
 	defer func() { _ = f.Close() }()
-	props, err := properties.Parse(f)
+	text, err := confine.ReadLimited(f)
+	if err != nil {
+		return nil, NoTTL, unreadable(err)
+	}
+	props, err := properties.Parse(bytes.NewReader(text))
 	if err != nil {
 		return nil, NoTTL, unreadable(err)
 	}
@@ -67,7 +105,10 @@ func (p *fileProvider) Get(_ context.Context, path string, keys []string) (map[s
 			}
 		}
 	}
-	return values, NoTTL, nil
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
+		return values, NoTTL, nil // reading a pipe again would block
+	}
+	return values, p.ttl, nil
 }
 
 // directoryProvider is
@@ -76,6 +117,7 @@ func (p *fileProvider) Get(_ context.Context, path string, keys []string) (map[s
 type directoryProvider struct {
 	allowed allowedPaths
 	logger  *slog.Logger
+	ttl     time.Duration
 }
 
 func (o *options) newDirectory(params map[string]string, prefix string) (Provider, error) {
@@ -83,7 +125,8 @@ func (o *options) newDirectory(params map[string]string, prefix string) (Provide
 	if err != nil {
 		return nil, err
 	}
-	return &directoryProvider{allowed, o.logger}, nil
+	ttl, err := o.fileTTL(params, prefix)
+	return &directoryProvider{allowed, o.logger, ttl}, err
 }
 
 // Get implements [Provider]. A key is a name in the directory, never a path out
@@ -91,6 +134,9 @@ func (o *options) newDirectory(params map[string]string, prefix string) (Provide
 func (p *directoryProvider) Get(_ context.Context, path string, keys []string) (map[string]string, time.Duration, error) {
 	if path == "" {
 		return nil, NoTTL, nil
+	}
+	if err := checkConfined(path); err != nil {
+		return nil, NoTTL, err
 	}
 	dir, ok, err := p.allowed.open(path)
 	if !ok {
@@ -110,6 +156,9 @@ func (p *directoryProvider) Get(_ context.Context, path string, keys []string) (
 			continue
 		}
 		full := filepath.Join(path, key)
+		if err := checkConfined(full); err != nil {
+			return nil, NoTTL, err
+		}
 		value, ok, err := p.read(full)
 		if err != nil {
 			p.logger.Error("Could not read file "+full+" for property "+key, "err", err)
@@ -119,7 +168,7 @@ func (p *directoryProvider) Get(_ context.Context, path string, keys []string) (
 			values[key] = value
 		}
 	}
-	return values, NoTTL, nil
+	return values, p.ttl, nil
 }
 
 // read returns the text of a regular file; ok is false for anything else, and
@@ -138,7 +187,7 @@ func (p *directoryProvider) read(path string) (value string, ok bool, err error)
 		return "", false, err
 	}
 	defer func() { _ = f.Close() }()
-	text, err := io.ReadAll(f)
+	text, err := confine.ReadLimited(f)
 	if err == nil {
 		text, err = configtext.Decode(text)
 	}

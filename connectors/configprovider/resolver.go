@@ -55,6 +55,7 @@ type options struct {
 	environ []string
 	classes map[string]Factory
 	find    func(class string) Factory
+	refresh time.Duration
 }
 
 // WithLogger sets where warnings go, such as that a path is not allowed. Without
@@ -64,6 +65,10 @@ func WithLogger(l *slog.Logger) Option { return func(o *options) { o.logger = l 
 // WithEnviron sets the variables, as os.Environ has them, that the environment
 // provider sees instead of the process's own.
 func WithEnviron(env []string) Option { return func(o *options) { o.environ = env } }
+
+// WithFileRefresh sets the time to live of the values of the file and directory providers, unless their param
+// refresh.interval.ms sets another. Without either, those values do not expire.
+func WithFileRefresh(d time.Duration) Option { return func(o *options) { o.refresh = d } }
 
 // WithClass adds a provider under a class name of its own.
 func WithClass(name string, f Factory) Option { return func(o *options) { o.classes[name] = f } }
@@ -98,7 +103,7 @@ func New(workerProps map[string]string, opts ...Option) (*Resolver, error) {
 		}
 		factory := o.factory(strings.TrimSpace(class))
 		if factory == nil {
-			return nil, connectors.ConfigError("Invalid value %s for configuration %sclass: Class %s could not be found. Troupe has FileConfigProvider, DirectoryConfigProvider and EnvVarConfigProvider; others have to be on plugin.path.", class, prefix, class)
+			return nil, connectors.ConfigError("Invalid value %s for configuration %sclass: Class %s could not be found. Troupe has FileConfigProvider, DirectoryConfigProvider, EnvVarConfigProvider, VaultConfigProvider and AwsSecretsManagerConfigProvider; others have to be on plugin.path.", class, prefix, class)
 		}
 		params := map[string]string{}
 		for key, value := range workerProps {
@@ -189,7 +194,7 @@ func (r *Resolver) Resolve(ctx context.Context, config map[string]string) (map[s
 			return nil, nil, &LookupError{Setting: settingWith(config, at), Err: err}
 		}
 		found[at] = values
-		if ttl >= 0 {
+		if other, ok := ttls[at.path]; ttl >= 0 && (!ok || ttl < other) { // two providers can have the same path
 			ttls[at.path] = ttl
 		}
 	}

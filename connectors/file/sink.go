@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/file/textfile"
 	"github.com/troupeio/troupe/connectors/internal/oncefile"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 const keepBuffer = 4 << 20 // a larger buffer is given back after its Put
@@ -62,7 +63,7 @@ func (t *SinkTask) open() error {
 	if t.once.IsOn() {
 		access = os.O_RDWR
 	}
-	f, err := os.OpenFile(t.path, access|os.O_APPEND|os.O_CREATE, 0o666)
+	f, err := confine.OpenFile(t.path, access|os.O_APPEND|os.O_CREATE, 0o666)
 	if err != nil {
 		return &connectors.Error{JavaClass: connectors.ConnectException,
 			Msg: fmt.Sprintf("Couldn't find or create file '%s' for FileStreamSinkTask", t.path), Cause: err}

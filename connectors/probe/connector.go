@@ -66,11 +66,17 @@ func numbered(config map[string]string, n int, key string) []map[string]string {
 // Stop does nothing but fail on demand.
 func (c *Connector) Stop(context.Context) error { return c.fault.at(inConnectorStop) }
 
-// Validate does nothing but fail on demand.
+// Validate does nothing but fail on demand. It refuses the faults that can end the process, because a validation
+// request must never do that.
 func (c *Connector) Validate(_ context.Context, config map[string]string) (map[string][]string, error) {
 	v, err := parse(c.def(), config)
 	if err != nil {
 		return nil, nil // the worker says what is wrong with single settings
+	}
+	fault := v.String(faultKey)
+	if v.String(faultInKey) == inValidate && (fault == faultExit || fault == faultPanicOwn || fault == faultMemory) {
+		return map[string][]string{faultKey: {"Invalid value " + fault + " for configuration fault: " +
+			"it could end the worker, so it is not available with fault.in=validate"}}, nil
 	}
 	return nil, c.p.arm(v, config[nameKey], -1, nil).at(inValidate)
 }

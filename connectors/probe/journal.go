@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 const journalKey = "journal.file"
@@ -60,7 +61,7 @@ func (p *Probe) openJournal(path, connector string, task int, epoch int64) (*jou
 		return j, nil
 	}
 	var err error
-	if j.file, err = os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o666); err != nil {
+	if j.file, err = confine.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o666); err != nil {
 		return nil, fmt.Errorf("opening the journal: %w", err)
 	}
 	return j, j.write(DidStart)

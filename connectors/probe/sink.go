@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 const reportKey = "report.file"
@@ -195,7 +196,7 @@ func (t *SinkTask) tell() error {
 	if err != nil {
 		return fmt.Errorf("writing the report: %w", err)
 	}
-	f, err := os.OpenFile(t.report, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o666)
+	f, err := confine.OpenFile(t.report, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o666)
 	if err != nil {
 		return fmt.Errorf("writing the report: %w", err)
 	}

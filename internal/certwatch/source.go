@@ -7,11 +7,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"os"
 	"slices"
 	"sync/atomic"
 
 	"github.com/troupeio/troupe/codec/tlsconfig"
+	"github.com/troupeio/troupe/internal/confine"
 	"github.com/troupeio/troupe/internal/reload"
 )
 
@@ -77,7 +77,7 @@ func (sp spec) load() (*stores, error) {
 // half-written file would lose an intermediate certificate or an authority.
 func (sp spec) loadComplete() (*stores, error) {
 	for _, path := range sp.files() {
-		text, _ := os.ReadFile(path) // load reports the error
+		text, _ := confine.ReadCredentials(path) // load reports the error
 		// A complete block has four such marks: two around BEGIN and two around END.
 		last := bytes.LastIndex(text, []byte("-----BEGIN"))
 		if last >= 0 && bytes.Count(text[last:], []byte("-----")) < 4 {

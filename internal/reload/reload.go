@@ -5,9 +5,10 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
-	"os"
 	"sync"
 	"time"
+
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // interval is the shortest time between two checks of the files.
@@ -66,7 +67,7 @@ func (v *Value[T]) Get() T {
 func digestOf(paths []string) [sha256.Size]byte {
 	h := sha256.New()
 	for _, path := range paths {
-		content, err := os.ReadFile(path)
+		content, err := confine.ReadCredentials(path)
 		fmt.Fprintln(h, len(content), err)
 		h.Write(content)
 	}

@@ -32,6 +32,7 @@ var homes = map[string][]string{
 	"github.com/google/cel-go":                 {"connectors/transforms/expr"},
 	"github.com/coreos/go-oidc/v3":             {"restapi/sso"},
 	"github.com/go-jose/go-jose/v4":            {"restapi/sso"},
+	"github.com/aws":                           {"internal/awsauth", "internal/secretstore"},
 	"github.com/spf13":                         {"cmd"},
 	"github.com/prometheus":                    {"actors/telemetry"},
 	"go.opentelemetry.io":                      {"actors/telemetry"},

@@ -180,6 +180,12 @@ func TestFaultsInValidate(t *testing.T) {
 	if err != nil || code < 400 || !strings.Contains(text, "panic: probe: validate") {
 		t.Errorf("a panic answers %d %s %v", code, text, err)
 	}
+	for _, fault := range []string{"exit", "panic-own-goroutine", "memory"} {
+		text := w.Request(200, "PUT", "/connector-plugins/ProbeSourceConnector/config/validate", harness.With(config, "fault", fault))
+		if !strings.Contains(text, "not available with fault.in=validate") {
+			t.Errorf("fault=%s is not refused: %s", fault, text)
+		}
+	}
 	hung := make(chan struct{})
 	go func() {
 		defer close(hung)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // file is what an Appender needs of an *os.File; tests put in one whose disk is
@@ -122,7 +123,7 @@ func (a *Appender) EndLine() error {
 
 // lastLine returns the size of the file and whether its last line lacks a line end.
 func (a *Appender) lastLine() (size int64, open bool) {
-	f, err := os.Open(a.path)
+	f, err := confine.Open(a.path)
 	if err != nil {
 		return 0, false
 	}

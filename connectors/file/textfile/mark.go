@@ -9,6 +9,8 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 const (
@@ -141,7 +143,7 @@ func (t *Tail) move() bool {
 	if !isRemoved(t.f) && t.pos < markBytes && !t.isBackup() {
 		return false
 	}
-	f, err := os.Open(t.path)
+	f, err := confine.Open(t.path)
 	if err != nil {
 		return false
 	}

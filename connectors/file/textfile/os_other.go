@@ -2,9 +2,13 @@
 
 package textfile
 
-import "os"
+import (
+	"os"
 
-func openNonblock(path string) (*os.File, error) { return os.Open(path) }
+	"github.com/troupeio/troupe/internal/confine"
+)
+
+func openNonblock(path string) (*os.File, error) { return confine.Open(path) }
 
 // readable always says yes here: a read of standard input blocks until there is
 // some, and so does a poll.

@@ -7,12 +7,14 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // openNonblock opens a named pipe without waiting for its writer; the runtime
 // then lets a read end by a deadline.
 func openNonblock(path string) (*os.File, error) {
-	return os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0)
+	return confine.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0)
 }
 
 // readable reports whether a read of f would return at once. Standard input may

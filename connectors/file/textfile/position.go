@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"unicode/utf8"
+
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // LineEnd finds where the line, or the file, ends at which a stored position stands.
@@ -29,7 +31,7 @@ func LineEnd(ctx context.Context, path string, pos int64) (at int64, ok bool, er
 	if pos > st.Size() {
 		return 0, false, nil // characters are not more than bytes
 	}
-	f, err := os.Open(path)
+	f, err := confine.Open(path)
 	if err != nil {
 		return fail(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 const (
@@ -101,7 +102,7 @@ func Resume(path string, pos int64, mark string) (t *Tail, other bool, err error
 	}
 	t = &Tail{path: path}
 	if st.Mode().IsRegular() {
-		t.f, err = os.Open(path)
+		t.f, err = confine.Open(path)
 	} else {
 		t.kind = pollable
 		t.f, err = openNonblock(path)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // mostNamed is how many names a message lists.
@@ -27,7 +28,7 @@ const mostCompared = 10_000
 // NearFile returns the end of a message about a missing file: that its directory is missing too, or the file that was
 // probably meant. It returns "" if there is nothing to add.
 func NearFile(path string) string {
-	dir, err := os.Open(filepath.Dir(path))
+	dir, err := confine.Open(filepath.Dir(path))
 	if os.IsNotExist(err) {
 		return "; its directory does not exist either"
 	} else if err != nil {

@@ -4,12 +4,13 @@ package oncefile
 
 import (
 	"errors"
-	"os"
+
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // syncDir forces the names in a directory to the disk.
 func syncDir(path string) error {
-	d, err := os.Open(path)
+	d, err := confine.Open(path)
 	if err != nil {
 		return err
 	}

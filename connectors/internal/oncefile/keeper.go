@@ -13,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/file/textfile"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 const setting = "exactly.once"
@@ -150,7 +151,7 @@ func change(path string, config map[string]string, do func(*offset)) (found bool
 		}
 		return false, err
 	}
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o666)
+	file, err := confine.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o666)
 	if err != nil {
 		return false, err
 	}

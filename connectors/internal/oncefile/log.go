@@ -20,6 +20,7 @@ import (
 	"path/filepath"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 const (
@@ -225,7 +226,7 @@ func (l *Log) write() error {
 	if err := replace(name, append(line, '\n')); err != nil {
 		return err
 	}
-	next, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND, 0)
+	next, err := confine.OpenFile(name, os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {
 		return err
 	}
@@ -238,7 +239,7 @@ func (l *Log) write() error {
 
 // replace puts a file with this content under a name, as a whole.
 func replace(name string, content []byte) error {
-	next, err := os.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o666)
+	next, err := confine.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o666)
 	if err != nil {
 		return err
 	}
@@ -249,7 +250,7 @@ func replace(name string, content []byte) error {
 	if err := errors.Join(err, next.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(name+".new", name); err != nil {
+	if err := confine.Rename(filepath.Dir(name), filepath.Base(name)+".new", filepath.Base(name)); err != nil {
 		return err
 	}
 	return syncDir(filepath.Dir(name))

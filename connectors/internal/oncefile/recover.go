@@ -10,6 +10,7 @@ import (
 	"os"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // recover reads the log, and completes what was to be appended to the file when the sink ended.
@@ -18,7 +19,7 @@ import (
 // crashed they may be rows of the sink of which the log did not reach the disk: then they are
 // cut off, and kept in a file of the same name with ".torn" behind.
 func (l *Log) recover() error {
-	side, err := os.Open(l.path + suffix)
+	side, err := confine.Open(l.path + suffix)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -145,7 +146,7 @@ func (l *Log) cut(at int64) error {
 // KeepTorn appends bytes that are to be cut off a file to another one, and makes sure that
 // they are there.
 func KeepTorn(path string, torn []byte) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o666)
+	f, err := confine.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o666)
 	if err != nil {
 		return err
 	}

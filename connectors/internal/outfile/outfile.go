@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/file/textfile"
 	"github.com/troupeio/troupe/connectors/internal/oncefile"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 const keepBuffer = 4 << 20 // a larger buffer is given back after its Put
@@ -78,7 +79,7 @@ func (f *File) Open(tc connectors.SinkTaskContext, path string, format Format) e
 }
 
 func (f *File) open() error {
-	file, err := os.OpenFile(f.path, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o666)
+	file, err := confine.OpenFile(f.path, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o666)
 	if err != nil {
 		return connectors.Errorf("opening the file to append to: %w", err)
 	}

@@ -4,7 +4,8 @@ import (
 	"bytes"
 	"compress/gzip"
 	"io"
-	"os"
+
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // Line returns the number of the line at which the position stands, 1 for the first. Those
@@ -26,7 +27,7 @@ func (f *File) countTo(n int64) int {
 	if at, ok := f.raw.(io.ReaderAt); ok {
 		r = io.NewSectionReader(at, 0, n)
 	} else {
-		file, err := os.Open(f.path)
+		file, err := confine.Open(f.path)
 		if err != nil {
 			return 0
 		}

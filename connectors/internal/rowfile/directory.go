@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // share selects the files of a directory that belong to one of count tasks.
@@ -78,7 +79,7 @@ type directory struct{ path, pattern string }
 
 // list returns the paths of a share's files, sorted.
 func (d directory) list(s share) ([]string, error) {
-	entries, err := os.ReadDir(d.path)
+	entries, err := confine.ReadDir(d.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = connectors.Retriable(fmt.Errorf("listing %s: %w", d.path, err)) // it may be mounted late
 		return nil, advice.With(err, advice.NotFound, advice.Edit("Create the directory, or correct "+DirKey+".", DirKey))

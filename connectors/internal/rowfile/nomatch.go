@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/listing"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // noMatchInterval is the shortest time between two checks of a directory that has had matching files.
@@ -27,7 +28,7 @@ func (c *Connector) reportNoMatch(cc connectors.ConnectorContext, hasTasks bool)
 // listed. A connector that has had files may have emptied its directory, so nearOnly reports only the files whose names
 // fail to match because of their letter case or a .gz ending.
 func (d directory) noMatch(nearOnly bool) string {
-	dir, err := os.Open(d.path)
+	dir, err := confine.Open(d.path)
 	if err != nil {
 		return ""
 	}

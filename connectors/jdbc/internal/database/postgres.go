@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // postgresOptions are what a URL says about a connection to PostgreSQL.
@@ -194,8 +195,8 @@ func (o *postgresOptions) defaultRoots() {
 		return
 	}
 	path := filepath.Join(home, ".postgresql", "root.crt")
-	if _, err := os.Stat(path); err == nil {
-		_ = o.tls.pemFile("ssl.truststore.certificates", parameter{"sslrootcert", path, urlSetting}) // a file that can't be read is as good as none
+	if data, err := confine.ReadCredentials(path); err == nil { // a file that can't be read is as good as none
+		_ = o.tls.set("ssl.truststore.certificates", parameter{"sslrootcert", toPEM(data, "CERTIFICATE"), urlSetting})
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"modernc.org/sqlite"
+
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // sqliteOptions are what a URL says about a file of SQLite.
@@ -48,6 +50,10 @@ func (s *Server) parseSQLite(rest string, settings Settings) error {
 		}
 	}
 	s.at = path
+	if confine.Active() {
+		s.config, err = newConfinedSQLite(*o, path, settings.Writes)
+		return err
+	}
 	s.config, err = o.connector(path)
 	return err
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/tlsconfig"
+	"github.com/troupeio/troupe/internal/confine"
 )
 
 // trust is how far a server's certificate is checked.
@@ -58,7 +59,8 @@ func (o *tlsOptions) file(name string, p parameter) error {
 	} else if scheme, _, ok := strings.Cut(p.value, ":"); ok && len(scheme) > 1 {
 		return p.notBuilt("Troupe reads a store from a path or a file URL")
 	}
-	if _, err := readSmallFile(p.value); errors.Is(err, errNoKeyFile) { // config reports other errors
+	// config reports other errors.
+	if _, err := readSmallFile(p.value); errors.Is(err, errNoKeyFile) || confine.Check(p.value, confine.Read) != nil {
 		return p.fail("names a file that can't be read: %v", err)
 	}
 	return o.set(name, p)
@@ -70,7 +72,7 @@ func (o *tlsOptions) pemFile(name string, p parameter) error {
 		return nil
 	}
 	text, err := pemText(p, "CERTIFICATE")
-	if err != nil && name == "ssl.truststore.certificates" {
+	if err != nil && name == "ssl.truststore.certificates" && confine.Check(p.value, confine.Read) == nil {
 		if _, missing := os.Stat(p.value); missing != nil {
 			o.noRoots = err
 			return nil
@@ -94,15 +96,20 @@ func pemText(p parameter, kind string) (string, error) {
 	if err != nil {
 		return "", p.fail("names a file that can't be read: %v", err)
 	}
+	return toPEM(data, kind), nil
+}
+
+// toPEM returns the content of a PEM or DER file as PEM.
+func toPEM(data []byte, kind string) string {
 	if strings.Contains(string(data), "-----BEGIN") {
-		return string(data), nil
+		return string(data)
 	}
 	if kind == "PRIVATE KEY" { // PKCS #8 in DER, which JDBC's driver wants
 		if _, err := x509.ParsePKCS8PrivateKey(data); err != nil {
 			kind = "ENCRYPTED " + kind
 		}
 	}
-	return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: data})), nil
+	return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: data}))
 }
 
 // maxKeyFile is the limit for a file of keys or certificates. A bundle of all public authorities
@@ -114,6 +121,9 @@ var errNoKeyFile = errors.New("keys and certificates must be in a regular file o
 // readSmallFile reads a file of keys or certificates. It refuses a large file, and a pipe or
 // device, which could block or never end.
 func readSmallFile(path string) ([]byte, error) {
+	if err := confine.Check(path, confine.Read); err != nil {
+		return nil, err
+	}
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, err
@@ -121,7 +131,7 @@ func readSmallFile(path string) ([]byte, error) {
 	if !info.Mode().IsRegular() || info.Size() > maxKeyFile {
 		return nil, fmt.Errorf("%s: %w", path, errNoKeyFile)
 	}
-	f, err := os.Open(path)
+	f, err := confine.Open(path)
 	if err != nil {
 		return nil, err
 	}
