@@ -13,6 +13,10 @@ type flags struct {
 // cannot exhaust the stack.
 const maxDepth = 500
 
+// maxSize bounds the number of a pattern's constructs and character ranges. Compiling takes about a kilobyte for each,
+// so a long pattern in a validation request could otherwise exhaust the worker's memory.
+const maxSize = 1 << 18
+
 // parser follows the order in which java.util.regex reads a pattern, because the
 // index in an error message is where that reader stood.
 type parser struct {
@@ -23,6 +27,7 @@ type parser struct {
 	groups  int
 	names   map[string]int
 	depth   int
+	size    int // see maxSize
 }
 
 func newParser(pattern string) *parser {
@@ -137,12 +142,19 @@ func (p *parser) enter() {
 	}
 }
 
+func (p *parser) grow(n int) {
+	if p.size += n; p.size > maxSize {
+		p.failAt("Pattern is too large", -1)
+	}
+}
+
 func (p *parser) alternation() *node {
 	p.enter()
 	defer func() { p.depth-- }()
 	subs := []*node{p.sequence()}
 	for !p.end() && p.peek() == '|' {
 		p.pos++
+		p.grow(1)
 		subs = append(subs, p.sequence())
 	}
 	if len(subs) == 1 {
@@ -159,6 +171,7 @@ func (p *parser) sequence() *node {
 			break
 		}
 		if n := p.atom(c); n != nil {
+			p.grow(1 + len(n.set))
 			subs = append(subs, p.closure(n))
 		}
 	}

@@ -206,3 +206,14 @@ func FuzzCompile(f *testing.F) {
 		p.Find(text)
 	})
 }
+
+func TestLargePatternIsRefused(t *testing.T) {
+	for _, pattern := range []string{strings.Repeat("a", maxSize+1), strings.Repeat("|", maxSize+1), strings.Repeat(`\p{L}`, 1000)} {
+		if _, err := Compile(pattern); err == nil || !strings.HasPrefix(err.Error(), "Pattern is too large") {
+			t.Errorf("%.10s: %.40v", pattern, err)
+		}
+	}
+	if _, err := Compile(strings.Repeat(`public\.orders_\d+|`, 1000) + "x"); err != nil {
+		t.Errorf("a list of 1,000 tables: %.40v", err)
+	}
+}
