@@ -6,7 +6,7 @@ import "github.com/troupeio/troupe/internal/certwatch"
 func certificateMetrics() []metric {
 	return []metric{{
 		name: "troupe_certificate_expiry_timestamp_seconds",
-		help: "Unix time at which a certificate in use expires. The label use is rest, admin, kafka, oauth or oidc, " +
+		help: "Unix time at which a certificate in use expires. The label use is rest, admin, kafka, oauth, oidc or vault, " +
 			"and store is key or trust.",
 		extra: []string{"use", "store", "file", "subject", "serial"},
 		each: func(*view) (points []point) {

@@ -9,13 +9,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/troupeio/troupe/codec/tlsconfig"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/certwatch"
 	"github.com/troupeio/troupe/internal/jvmenv"
 )
 
@@ -41,17 +44,18 @@ func newVaultClient(p params) (*vaultClient, error) {
 		return nil, p.invalid("address", "or VAULT_ADDR must be a URL such as https://vault.example.com:8200")
 	}
 	ssl := p.Originals()
+	maps.DeleteFunc(ssl, func(name, _ string) bool { return !slices.Contains(vaultTLSParams, name) })
 	if ca := os.Getenv("VAULT_CACERT"); ca != "" && ssl["ssl.truststore.location"]+ssl["ssl.truststore.certificates"] == "" {
 		ssl["ssl.truststore.location"], ssl["ssl.truststore.type"] = ca, "PEM"
 	}
-	config, err := tlsconfig.NewClient(ssl, tlsconfig.JVMTrustStore)
+	certificates, err := certwatch.Client("vault", ssl, tlsconfig.JVMTrustStore)
 	if err != nil {
 		return nil, p.invalid("ssl.*:", err.Error())
 	}
 	return &vaultClient{address: address, namespace: cmp.Or(p.String("namespace"), os.Getenv("VAULT_NAMESPACE")),
 		http: &http.Client{
-			Transport: &http.Transport{TLSClientConfig: config, Proxy: jvmenv.Read(os.Getenv).Proxy,
-				IdleConnTimeout: 90 * time.Second, MaxConnsPerHost: 16},
+			Transport: certificates.Transport(&http.Transport{Proxy: jvmenv.Read(os.Getenv).Proxy,
+				IdleConnTimeout: 90 * time.Second, MaxConnsPerHost: 16}),
 			// A standby node may redirect once to the active one. The token must not follow it to plain HTTP.
 			CheckRedirect: func(next *http.Request, via []*http.Request) error {
 				if len(via) > 1 || next.URL.Scheme != via[0].URL.Scheme {
