@@ -174,6 +174,8 @@ func (a *applier) want(w *worker.Wanted, s *store.Snapshot, name string, share a
 	if applied == nil {
 		applied = s.Config(name)
 	}
+	// Resuming outdated tasks would send the whole backlog through the former configuration.
+	paused := target == connectors.Paused || s.AwaitsNewTasks(name)
 	for _, id := range s.Tasks(name) {
 		epoch, run := here(cluster.Unit(id))
 		if !run || a.awaitsHandover(s, cluster.Unit(id), share) {
@@ -183,7 +185,8 @@ func (a *applier) want(w *worker.Wanted, s *store.Snapshot, name string, share a
 			w.Moved[id] = e.State != assign.Revoking || e.To != ""
 			continue
 		}
-		w.Tasks[id] = worker.WantedTask{Config: s.TaskConfig(id), Connector: applied, Paused: target == connectors.Paused, Version: s.TasksOffset(name), Epoch: epoch, Cause: causeOf(s, name), Of: s.TaskCount(name),
+		w.Tasks[id] = worker.WantedTask{Config: s.TaskConfig(id), Connector: applied, Paused: paused,
+			Version: s.TasksOffset(name), Epoch: epoch, Cause: causeOf(s, name), Of: s.TaskCount(name),
 			Member: share.Entry(cluster.Unit(id)).Member}
 	}
 	return early

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/troupeio/troupe/actors/worker"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/connectconfig"
 )
@@ -63,4 +64,54 @@ func TestThrottleStartsNothing(t *testing.T) {
 	}
 	patch("file", "/g")
 	r.eventually("new tasks for another file", func() bool { c, k, _ := look(); return c > connector && k > task })
+}
+
+func TestOutdatedTasksStayPausedOnResume(t *testing.T) {
+	r := newRig(t, nil)
+	r.create("c", sourceClass, "a")
+	r.shows("c", "RUNNING", 1)
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	// expect waits until the worker has the stored configuration and the target state, and checks the task.
+	expect := func(target connectors.TargetState, file string, paused bool) {
+		t.Helper()
+		var task worker.WantedTask
+		r.eventually("the worker has the change", func() bool {
+			s := r.configs.Snapshot()
+			r.w.mu.Lock()
+			defer r.w.mu.Unlock()
+			instance := r.w.wanted.Connectors["c"]
+			task = r.w.wanted.Tasks[connectors.TaskID{Connector: "c"}]
+			return instance.Target == target && instance.Version == s.ConfigOffset("c") && task.Config["file"] == file
+		})
+		if task.Paused != paused {
+			t.Fatalf("the task for %s has Paused=%v", file, task.Paused)
+		}
+	}
+	setFile := func(file string) { must(r.configs.PutConnector(t.Context(), "c", withFile(file), nil)) }
+	r.w.setIdle(true) // the instance generates no tasks by itself
+	must(r.Pause(t.Context(), "c"))
+	must(r.Resume(t.Context(), "c"))
+	setFile("/running")
+	expect(connectors.Started, "/f", false) // a change of a running connector pauses nothing
+
+	must(r.Pause(t.Context(), "c"))
+	setFile("/paused")
+	expect(connectors.Paused, "/f", true)
+	must(r.Resume(t.Context(), "c"))
+	expect(connectors.Started, "/f", true)
+	setFile("/corrected")
+	expect(connectors.Started, "/f", true)
+	r.recorder.TaskConfigs("c", withFile("/corrected"), taskConfigs(withFile("/corrected")))
+	expect(connectors.Started, "/corrected", false)
+}
+
+func withFile(file string) map[string]string {
+	c := config("c", sourceClass, "a")
+	c["file"] = file
+	return c
 }

@@ -175,6 +175,9 @@ func (c *configState) applyTargetState(name string, value []byte, offset int64) 
 		if !known || old != state {
 			e.changed = offset
 		}
+		if old != state && state == connectors.Started {
+			e.lateResume = e.applied != nil && !maps.Equal(e.applied, e.config)
+		}
 	})
 	if c.configured(name) && (!known || old != state) {
 		c.history.target(name, state, c.at, c.cause)
@@ -230,7 +233,7 @@ func (c *configState) forget(name string) {
 	c.change(name, func(e *entry) {
 		e.config, e.configOffset, e.configAt, e.cause = nil, -1, time.Time{}, ""
 		e.tasks, e.count, e.tasksOffset, e.tasksAt = nil, -1, -1, time.Time{}
-		e.applied, e.inconsistent = nil, false
+		e.applied, e.inconsistent, e.lateResume = nil, false, false
 	})
 	c.drop(name)
 }
@@ -277,7 +280,7 @@ func (c *configState) applyCommit(name string, value []byte, offset int64) error
 				maps.DeleteFunc(e.tasks, func(i int, _ map[string]string) bool { return i >= n })
 				e.generation++
 			}
-			e.applied, e.inconsistent = e.config, false
+			e.applied, e.inconsistent, e.lateResume = e.config, false, false
 		} else {
 			c.log.Warn("The task configurations of a connector are incomplete, probably by compaction; they are ignored", "connector", name, "tasks", n, "offset", offset)
 			e.inconsistent = true

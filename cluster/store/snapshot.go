@@ -1,6 +1,7 @@
 package store
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -43,6 +44,7 @@ type entry struct {
 	tasksAt      time.Time
 	inconsistent bool
 	applied      map[string]string // the connector's configuration at the last complete commit
+	lateResume   bool              // it was resumed while config differed from applied, and has had no commit since
 	generation   int               // -1 before the first commit
 	fenced       int               // tasks of the last fencing record; -1 before any
 	pending      bool              // task configurations were committed since
@@ -87,6 +89,13 @@ func (s *Snapshot) ConfigTime(name string) time.Time { return s.get(name).config
 // AppliedConfig returns the configuration that the connector had when its tasks
 // were last committed (KAFKA-9228); nil when they never were.
 func (s *Snapshot) AppliedConfig(name string) map[string]string { return s.get(name).applied }
+
+// AwaitsNewTasks reports whether the connector was resumed after a change of its configuration, and still has the
+// tasks of the former one. A paused instance generates no tasks.
+func (s *Snapshot) AwaitsNewTasks(name string) bool {
+	e := s.get(name)
+	return e.lateResume && !maps.Equal(e.applied, e.config)
+}
 
 // Changed returns the offset of the record that last gave a connector another
 // configuration or target state than it had; -1 when it is not configured. A record that
