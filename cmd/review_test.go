@@ -79,8 +79,9 @@ func TestReviewOffline(t *testing.T) {
 			warnings: []string{"connection.url colour is unknown"}},
 		"settings against each other": {config: jdbc + " table.whitelist=a table.blacklist=b",
 			errors: []string{"table.whitelist exclusive"}},
-		"a mode that misses rows": {config: jdbc + " mode=incrementing",
-			warnings: []string{"mode finds new rows only"}},
+		"a mode that misses rows": {config: jdbc + " mode=incrementing connection.url=jdbc:mysql://127.0.0.1:1/db",
+			warnings: []string{"mode misses a row"}},
+		"a mode that misses none": {config: jdbc + " mode=incrementing"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			config := map[string]string{"name": "c"}

@@ -73,9 +73,6 @@ func (v vendor) hints(s *configdef.Values, server *database.Server) []string {
 		}
 	}
 	mode := s.String(modeKey)
-	if mode == incrementing {
-		out = append(out, "mode=incrementing finds new rows only: changed rows are not read again")
-	}
 	// The tasks wait for the open transactions of a PostgreSQL table, and warn if they can't see them.
 	held := server.Kind == database.PostgreSQL && !v.hasQuery(s)
 	switch undelayed := (mode == timestamp || mode == timestampIncrementing) && s.Long(delayKey) <= 0; {

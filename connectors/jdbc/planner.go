@@ -47,6 +47,9 @@ func (c *SourceConnector) Start(_ context.Context, cc connectors.ConnectorContex
 		return err
 	}
 	c.cc, c.config = cc, config
+	if s.String(modeKey) == incrementing { // that is the mode's purpose, so it must not fail validate --strict
+		cc.Log().Warn("mode=incrementing finds new rows only: changed rows are not read again")
+	}
 	for _, text := range append(c.hints(s, c.server), c.server.Warnings...) {
 		cc.Log().Warn(text)
 	}

@@ -95,6 +95,10 @@ func AdviceOf(err error) advice.Advice {
 	case "42501", "1142", "1143", "229", "230", "262":
 		return advice.Advice{Cause: advice.Permission, Cures: []advice.Cure{advice.Restart(
 			"Grant the missing privilege to connection.user, and restart the task if it has failed.")}}
+	case "25006", "1792", "1836", "1290", "3906":
+		return advice.Advice{Cause: advice.Permission, Cures: []advice.Cure{
+			advice.Outside("Make the database writable for connection.user. After a failover that happens by itself."),
+			advice.Edit("If connection.url names a replica, name the primary.", urlSetting)}}
 	}
 	return advice.Advice{}
 }

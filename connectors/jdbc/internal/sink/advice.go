@@ -1,12 +1,20 @@
 package sink
 
 import (
+	"errors"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/troupeio/troupe/connectors/jdbc/internal/database"
 	"github.com/troupeio/troupe/internal/advice"
 )
 
 // Advice returns the cause and the cure of a failed statement, if they are known.
 func (e *statementError) Advice() advice.Advice {
+	if pg, ok := errors.AsType[*pgconn.PgError](e.err); ok && pg.Code == "42804" {
+		return advice.Advice{Cause: advice.SchemaMismatch, Cures: []advice.Cure{
+			advice.Outside("Change the column's type, or convert the field as the message describes.")}}
+	}
 	if refused(e.err) {
 		return advice.Advice{}
 	}

@@ -42,6 +42,11 @@ func (r *reader) advice() advice.Advice {
 		return advice.Advice{Cause: advice.NotFound, Cures: []advice.Cure{advice.Outside(
 			"Restore the table or its name, or change the connector's list of tables or its query.")}}
 	}
+	if r.times.notice != "" && !r.times.never && r.status() == r.times.notice {
+		return advice.Advice{Cause: advice.Configuration, Cures: []advice.Cure{
+			advice.Edit("If the column holds local times, set db.timezone to their zone.", "db.timezone"),
+			advice.Outside("Otherwise correct the rows or the clock of their writer, or wait for that time.")}}
+	}
 	return database.AdviceOf(r.problem)
 }
 
@@ -68,6 +73,9 @@ func (t *Task) showStatus() {
 			}
 			lines = append(lines, r.reported)
 		} else if r.reported != "" {
+			if len(lines)+len(hints) == 0 {
+				a = r.advice()
+			}
 			hints = append(hints, r.reported)
 		}
 	}

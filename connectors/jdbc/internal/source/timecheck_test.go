@@ -22,6 +22,9 @@ func TestRowsAheadOfTheClockAreExplained(t *testing.T) {
 			c.Tables, c.Query = nil, "SELECT * FROM o WHERE id > 0"
 			r := startTask(t, c)
 			r.untilStatus("the query", "db.timezone")
+			if a := r.task.readers[0].advice(); len(a.Cures) == 0 || a.Cures[0].Edit[0] != "db.timezone" {
+				t.Errorf("the advice is %+v", a)
+			}
 			db.run("DELETE FROM o")
 			r.task.readers[0].times.next = time.Time{}
 			r.until("an empty status", func() bool { return r.status == "" })
