@@ -37,7 +37,8 @@ var embedded = []string{
 	`(` + secretWord + `(?:\s*=|"\s*:)\s*")((?:[^"\\]|\\.)+)`,
 	`(` + secretWord + `\s*=\s*')((?:[^'\\]|\\.)+)`,
 	`(` + secretWord + `=)(\{(?:[^}]|\}\})*\}|[^\s&;"'\\][^\s&;]*)`,
-	`(authorization"?\s*[=:]\s*"?(?:bearer|basic) +)([\w.~+/=-]+)`,
+	`(authorization"?\s*[=:]\s*"?(?:bearer|basic|token|splunk|api-?key) +)([\w.~+/=-]+)`,
+	`(\b(?:x-[\w-]*(?:token|secret|key)|api-?key|private-token): *)([\w.~+/=-]+)`, // HTTP headers
 }
 
 // rule holds the compiled patterns.

@@ -22,7 +22,8 @@ const embeddedSecrets = [
   String.raw`(${secretWord}(?:\s*=|"\s*:)\s*")((?:[^"\\]|\\.)+)`,
   String.raw`(${secretWord}\s*=\s*')((?:[^'\\]|\\.)+)`,
   String.raw`(${secretWord}=)(\{(?:[^}]|\}\})*\}|[^\s&;"'\\][^\s&;]*)`,
-  String.raw`(authorization"?\s*[=:]\s*"?(?:bearer|basic) +)([\w.~+/=-]+)`,
+  String.raw`(authorization"?\s*[=:]\s*"?(?:bearer|basic|token|splunk|api-?key) +)([\w.~+/=-]+)`,
+  String.raw`(\b(?:x-[\w-]*(?:token|secret|key)|api-?key|private-token): *)([\w.~+/=-]+)`,
 ].map((source) => new RegExp(source, "gi"));
 
 /** @param {string} value */
