@@ -65,6 +65,9 @@ func Explain(f Facts) cluster.Explanation {
 	}
 	if len(out.Reasons) == 0 {
 		out.Summary, out.Quoted = f.flow()
+		if f.joining(f.totals()) {
+			out.Cause = advice.Starting
+		}
 	} else {
 		first := out.Reasons[0]
 		out.Health, out.Cause, out.Summary, out.Quoted = first.Health, first.Cause, summary(out.Reasons), first.Quoted

@@ -177,6 +177,8 @@ func TestExplain(t *testing.T) {
 			"RUNNING UNKNOWN node_unreachable  nodes", "node n1 cannot reach node n2", "truststore"},
 		{"no report", []change{noReport}, "RUNNING UNKNOWN node_unreachable  nodes", "No node has reported", ""},
 		{"no partition", []change{noPartition}, "RUNNING WAITING consumer_group kafka ,logs", "The consumer group", ""},
+		{"no partition yet", []change{noPartition, func(_ *Facts, r *cluster.TaskReport) { r.Since = &now }},
+			"RUNNING RUNNING starting", "It runs, and is joining", ""},
 		{"no partition on an old node", []change{noPartition, oldNode}, "RUNNING RUNNING none", "It runs at 0", ""},
 
 		{"a failure on a node that is gone", []change{noReport, config("file", "/no/out"),

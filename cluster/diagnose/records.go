@@ -162,11 +162,20 @@ func (f *Facts) flow() (text, quoted string) {
 	return text, ""
 }
 
+func (f *Facts) hasPartitions() bool {
+	return slices.ContainsFunc(f.Reports, func(r cluster.TaskReport) bool { return r.Partitions > 0 })
+}
+
+// joining reports whether a sink has no partitions yet, so that it has not shown that it works.
+func (f *Facts) joining(sum totals) bool {
+	lag, _ := cluster.TotalLag(f.Reports)
+	return f.Kind == string(connectors.SinkKind) && lag == nil && !f.hasPartitions() && sum.complete && sum.rate == 0
+}
+
 func (f *Facts) sinkFlow(sum totals) string {
 	lag, _ := cluster.TotalLag(f.Reports)
-	assigned := slices.ContainsFunc(f.Reports, func(r cluster.TaskReport) bool { return r.Partitions > 0 })
 	switch {
-	case lag == nil && !assigned && sum.complete && sum.rate == 0:
+	case f.joining(sum):
 		return "It runs, and is joining its consumer group."
 	case lag == nil || !f.allReported():
 		return "It runs at " + rate(sum.rate) + ". Its lag is unknown."
@@ -178,7 +187,7 @@ func (f *Facts) sinkFlow(sum totals) string {
 		return text
 	case sum.rate > 0:
 		return "It runs at " + rate(sum.rate) + " and is caught up."
-	case assigned && !slices.ContainsFunc(f.Reports, func(r cluster.TaskReport) bool {
+	case f.hasPartitions() && !slices.ContainsFunc(f.Reports, func(r cluster.TaskReport) bool {
 		return r.Partitions > 0 && !r.EmptyTopics
 	}):
 		// Brokers may have created a misspelled topic when the consumer asked for it.

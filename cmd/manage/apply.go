@@ -96,7 +96,8 @@ func beginChange(ctx context.Context, c *call, ch *change) (*operation, error) {
 	})
 }
 
-// reportFailed names the FAILED ones among some connectors. Otherwise repeating a failed apply would succeed.
+// reportFailed names the connectors that are FAILED, keep restarting or are blocked. Otherwise repeating a failed
+// apply would succeed.
 func reportFailed(ctx context.Context, c *call, names []string) (outcome error) {
 	if c.nowait {
 		return nil
@@ -106,8 +107,12 @@ func reportFailed(ctx context.Context, c *call, names []string) (outcome error) 
 		return err
 	}
 	for _, name := range names {
-		if k := all[name]; k != nil && k.state() == failed {
-			fmt.Fprintf(c.Out, "%s  unchanged; FAILED: %s\n", name, c.filter.line(k.diagnosis().Summary))
+		k := all[name]
+		if k == nil {
+			continue
+		}
+		if e := k.diagnosis(); e.Health == failed || e.Health == restarting || isBlocked(e) {
+			fmt.Fprintf(c.Out, "%s  unchanged; %s: %s\n", name, e.Health, c.filter.line(e.Summary))
 			outcome = trouble
 		}
 	}

@@ -95,6 +95,25 @@ func TestRepeatedApplyStillFails(t *testing.T) {
 	n.stdin = connectorFile("a")
 	n.responses["GET /connectors?expand"] = `{"a":{"status":` + statusText("", 1, "RUNNING", "FAILED:no folder") + `}}`
 	n.expect(t, "apply -", 2, "a  unchanged; FAILED: no folder")
+	for health, code := range map[string]int{
+		`"health":"RESTARTING"`:                      2,
+		`"health":"WAITING","cause":"permission"`:    2,
+		`"health":"WAITING","cause":"missing_topic"`: 0,
+		`"health":"SKIPPING","cause":"bad_record"`:   0,
+	} {
+		n.responses["GET /connectors?expand"] = `{"a":{"health":{` + health + `}}}`
+		n.expect(t, "apply -", code)
+	}
+}
+
+func TestMaskedValuesAreNotStored(t *testing.T) {
+	n := nodeWith("a")
+	n.stdin = connectorFile("a") + "url: jdbc:postgresql://db/s?password=[hidden]\n"
+	n.expect(t, "apply -", 2, "url  it contains [hidden]")
+	n.expect(t, "set a password=[hidden]", 2, "password  it contains [hidden]")
+	if len(n.writes) > 0 {
+		t.Errorf("the commands wrote %q", n.writes)
+	}
 }
 
 func TestDiff(t *testing.T) {
@@ -115,7 +134,7 @@ func TestDiff(t *testing.T) {
 
 func TestValidateWithoutTheCheckRoute(t *testing.T) {
 	n := &fakeNode{stdin: connectorFile("a"), responses: map[string]string{
-		"PUT /connector-plugins/C/config/validate": `{"configs":[{"value":{"name":"topic","errors":["Missing"]}}]}`}}
+		"PUT /connector-plugins/C/config/validate": `{"configs":[{"value":{"name":"topic","errors":["topic: Missing"]}}]}`}}
 	n.expect(t, "validate -", 2, "a: 1 error (standard input)\n  topic  Missing\n")
 }
 
@@ -125,6 +144,7 @@ func TestSetRefusesBadArguments(t *testing.T) {
 		"a":                 "KEY=VALUE",
 		"a password= s3cr3": "setting 2 is not of the form",
 		"a k=1 --unset k":   "more than once",
+		"a file=VALUE":      "placeholder",
 		"a name=b":          "cannot be changed",
 		"b k=1":             "there is no connector b",
 	} {

@@ -75,6 +75,9 @@ func readPatch(assignments, unset []string) (map[string]*string, error) {
 		if !ok || key == "" { // don't quote the argument: it may be half of a password
 			return nil, wrong("setting %d is not of the form KEY=VALUE; put a value with spaces in quotes", i+1)
 		}
+		if value == placeholder {
+			return nil, wrong("%s is a placeholder; replace it with the new value of %s", placeholder, key)
+		}
 		if _, repeated := patch[key]; repeated {
 			return nil, wrong("%s is named more than once", key)
 		}

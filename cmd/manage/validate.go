@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -84,8 +85,14 @@ func reviewConfig(ctx context.Context, c *call, config map[string]string) (r rev
 	if len(check.Errors) > 0 && !c.offline { // a message may quote a value that only its type marks as a secret
 		c.filter.learn(c.passwords(ctx, config), config)
 	}
+	for _, key := range slices.Sorted(maps.Keys(config)) {
+		if redact.IsMasked(config[key]) { // it was copied from the output of diff or history
+			r.errors = append(r.errors, key+"  it contains "+redact.Hidden+"; supply the secret, or a reference to it")
+		}
+	}
 	for _, e := range check.Errors {
-		r.errors = append(r.errors, strings.TrimSpace(e.Setting+"  "+hideOwnValue(e, config)))
+		message := strings.TrimPrefix(hideOwnValue(e, config), e.Setting+": ")
+		r.errors = append(r.errors, strings.TrimSpace(e.Setting+"  "+message))
 	}
 	for _, w := range check.Warnings {
 		r.warnings = append(r.warnings, hideOwnValue(w, config))

@@ -25,6 +25,9 @@ const (
 	// steadyTimeWithBacklog replaces steadyTime for a sink that has records to read and has written none. Kafka
 	// delays the first assignment of a consumer group by 3 seconds.
 	steadyTimeWithBacklog = 6 * time.Second
+	// steadyTimeWhileJoining replaces steadyTime for a sink without partitions. Its tasks report a missing topic or an
+	// unreachable broker only after 5 seconds.
+	steadyTimeWhileJoining = 10 * time.Second
 	// restartTime is how long an unchanged status without a run may still describe the former configuration. It
 	// exceeds the default of task.shutdown.graceful.timeout.ms.
 	restartTime = 7 * time.Second
@@ -218,9 +221,20 @@ func (op *operation) finish(err error, format string, args ...any) {
 	op.result, op.err = op.done+"; "+fmt.Sprintf(format, args...), err
 }
 
-// blockingCauses are the causes of a wait that mean a broken connector, unlike a wait for a topic or a file.
-var blockingCauses = []advice.Cause{
-	advice.Authentication, advice.Permission, advice.TLS, advice.Unreachable, advice.UnresolvedReference,
+// isBlocked reports whether a connector waits because it is broken, unlike one that waits for its input or for a slow
+// system. The input of a source can be missing in many ways, and that of a sink in few.
+func isBlocked(e *cluster.Explanation) bool {
+	if e.Health != cluster.HealthWaiting {
+		return false
+	}
+	switch e.Cause {
+	case advice.Authentication, advice.Permission, advice.TLS, advice.Unreachable, advice.UnresolvedReference,
+		advice.Kafka, advice.DeadLetterQueue, advice.SchemaMismatch, advice.BadRecord, advice.WrongFormat:
+		return true
+	case advice.NotFound, advice.Configuration:
+		return e.Type == "sink"
+	}
+	return false
 }
 
 // confirm reports whether a connector that has reached the expected state is likely to stay there. note names a
@@ -241,13 +255,15 @@ func (op *operation) confirm(ctx context.Context, c *call, status restapi.Connec
 	if err != nil { // the statuses are fine, and the diagnosis only adds to them
 		return "", true
 	}
-	blocked := e.Health == cluster.HealthWaiting && slices.Contains(blockingCauses, e.Cause)
-	if blocked || op.hasFailed && e.Health == cluster.HealthRestarting {
+	if isBlocked(e) || op.hasFailed && e.Health == cluster.HealthRestarting {
 		op.present, op.cause = e.Health, e.Summary
 		return "", false
 	}
 	if !e.Healthy {
 		note = fmt.Sprintf("; %s: %s", e.Health, e.Summary)
+	}
+	if e.Cause == advice.Starting && status.Type == "sink" && !timedOut && steady < steadyTimeWhileJoining {
+		return "", false
 	}
 	untried := !timedOut && status.Type == "sink" && steady < steadyTimeWithBacklog && e.Healthy &&
 		c.awaitsFirstRecord(ctx, op.name)

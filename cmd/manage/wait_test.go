@@ -77,6 +77,13 @@ func TestWaitJudgesOnlyNewStatuses(t *testing.T) {
 			-1: s(1, "RUNNING@1", "RUNNING@1"), 0: s(1, "RUNNING@2", "RUNNING@2")},
 			more: map[string]string{
 				"GET /connectors/a/explain": `{"health":"WAITING","cause":"missing_topic","summary":"no topic"}`}},
+		"its table is missing": {command: set, code: 2, want: "still WAITING after 30s: no table", steps: steps{
+			-1: s(1, "RUNNING@1", "RUNNING@1"), 0: s(1, "RUNNING@2", "RUNNING@2")},
+			more: map[string]string{
+				"GET /connectors/a/explain": `{"type":"sink","health":"WAITING","cause":"not_found","summary":"no table"}`}},
+		"it fails to join its group": {command: set, code: 2, want: "FAILED after 8s", steps: steps{
+			-1: s(1, "RUNNING@1", "RUNNING@1"), 0: s(1, "RUNNING@2", "RUNNING@2"), 8: s(1, "RUNNING@2", "FAILED:x@2")},
+			more: map[string]string{"GET /connectors/a/explain": `{"health":"RUNNING","healthy":true,"cause":"starting"}`}},
 		"it is paused": {command: set, want: "changed; it stays PAUSED", steps: steps{
 			-1: statusText(paused, 1, "PAUSED@1", "FAILED:x@1")}},
 

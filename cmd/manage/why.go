@@ -115,6 +115,9 @@ func printReason(c *call, name string, r *cluster.Reason) {
 	}
 }
 
+// placeholder stands for a value that the user supplies. set refuses it.
+const placeholder = "VALUE"
+
 // cureCommand returns the command line that carries out a cure, or "" if there is none.
 func cureCommand(name string, cure advice.Cure) string {
 	var rest []string
@@ -126,7 +129,7 @@ func cureCommand(name string, cure advice.Cure) string {
 			rest = append(rest, key+"="+redact.Value(key, cure.Settings[key], false))
 		}
 		for _, key := range cure.Edit {
-			rest = append(rest, key+"=VALUE")
+			rest = append(rest, key+"="+placeholder)
 		}
 		for _, key := range cure.Unset {
 			rest = append(rest, "--unset", key)

@@ -66,6 +66,8 @@ func TestRead(t *testing.T) {
 		"nulls":         {"c.yaml", "name: a\nb: null\nc: ~\nd:\n", "a: b=null c=~ d=", `b (line 2) is read as the string "null"`},
 		"quotes":        {"c.yaml", "name: a\nb: \";\"\nc: 'it''s'\nd: \"\\t\"\ne: \"\"\n", "a: b=; c=it's d=\t e=", ""},
 		"block scalars": {"c.yaml", "name: a\nb: |\n  x\n  y\nc: >-\n  x\n  y\n", "a: b=x\ny\n c=x y", ""},
+		"a cut value":   {"c.yaml", "name: a\nb: x #1\n", "a: b=x", "b (line 2) ends before the #"},
+		"comments":      {"c.yaml", "name: a # x\nb: 'x' #y\nc: x#y\n", "a: b=x c=x#y", ""},
 		"references":    {"c.yaml", "name: a\nb: ${file:/x:y}\nc: C:\\new\n", `a: b=${file:/x:y} c=C:\new`, ""},
 		"lists":         {"c.yaml", "name: a\ntopics: [x, 01]\nb:\n  - y\n  - z\n", "a: b=y,z topics=x,01", ""},
 		"documents":     {"c.yaml", "---\nname: a\n---\n# none\n---\nname: b\n...\n", "a:\nb:", ""},

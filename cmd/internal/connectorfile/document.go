@@ -143,6 +143,10 @@ func (c *Connector) readSettings(n *node) error {
 			c.Config[m.key] = joined
 		default:
 			c.Config[m.key] = v.text
+			if v.cut {
+				c.warn(m.key, m.line, "ends before the #, which starts a comment; "+quoteIt+
+					", or put a space after the # of a comment")
+			}
 			if v.yamlNull {
 				c.warn(m.key, m.line, fmt.Sprintf("is read as the string %q; quote the value if that is intended, "+
 					"or remove the line to leave the setting unset", v.text))

@@ -20,6 +20,7 @@ type node struct {
 	items   []*node  // of a list
 
 	yamlNull bool // a scalar that YAML would read as null
+	cut      bool // a YAML scalar that ends at a # with no space after it
 	json     bool // a list that comes from JSON
 	brackets bool // a YAML list in the form [a, b]
 }

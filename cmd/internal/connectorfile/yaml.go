@@ -88,6 +88,7 @@ func (c *yamlConverter) convert(y *yaml.Node) (*node, error) {
 		}
 	default:
 		n.text, n.yamlNull = y.Value, y.ShortTag() == "!!null"
+		n.cut = y.Style == 0 && len(y.LineComment) > 1 && !strings.ContainsAny(y.LineComment[1:2], " \t")
 		standardTags := []string{"!!str", "!!int", "!!float", "!!bool", "!!null", "!!timestamp", "!!merge"}
 		if !slices.Contains(standardTags, y.ShortTag()) {
 			return nil, errorAt(y.Line, "YAML reads a value that begins with ! as a tag; %s", quoteIt)
