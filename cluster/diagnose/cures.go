@@ -180,7 +180,7 @@ func (f *Facts) ofFailure(health string, failure cluster.FailureReport) *cluster
 	if r.Cause == advice.BadRecord || ofRecords && len(given.Cures) == 0 || health == cluster.HealthSkipping {
 		r.Cures = append(r.Cures, f.keepRecords()...)
 	}
-	if len(given.Cures) == 0 && ofRecords && ownSetting && !transform {
+	if len(given.Cures) == 0 && ofRecords && ownSetting && !transform && f.totals().written == 0 {
 		r.Cures = append(r.Cures, advice.Edit("Change "+r.Stage+" or its options only if they fit no record of the "+
 			"topic: they apply to all records.", r.Stage))
 	}

@@ -193,6 +193,8 @@ func TestExplain(t *testing.T) {
 		{"one bad record", []change{failed, failure(notJSON)},
 			"FAILED FAILED bad_record value.converter set,edit", "not JSON.",
 			"errors.tolerance=all, " + queueTopic + "=my-sink-dlq and " + queueReplicas + "=-1"},
+		{"one bad record after good ones", []change{failed, failure(notJSON), counts(8, 0, 7)},
+			"FAILED FAILED bad_record value.converter set", "not JSON.", "errors.tolerance=all"},
 		{"the queue is not consumed", []change{failed, failure(notJSON), config("topics.regex", "my.*")},
 			"FAILED FAILED bad_record value.converter set,edit", "not JSON.", "=dlq-my-sink "},
 		{"every queue would be consumed", []change{failed, failure(notJSON), config("topics.regex", ".*")},
