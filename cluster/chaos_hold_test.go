@@ -7,6 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/troupeio/troupe/actors/lease"
 	"github.com/troupeio/troupe/cluster/clustertest"
 )
@@ -196,9 +200,41 @@ func TestRebalanceDropsNodeWithoutGossip(t *testing.T) {
 		d.lasting(cutFromKafka(victim), 20*time.Second)
 		time.Sleep(sampleEvery)
 		w.nodes()[0].member.Rejoin()
-		time.Sleep(8 * time.Second)
+		time.Sleep(chaosSession)
 		if w.streamOwner() == victim {
-			t.Error("the stream has not moved before the end of the node's session")
+			t.Error("the stream has not moved after the rebalance and one lease")
+		}
+		d.finish()
+		if c := w.check; max(c.longest, c.longestCut, c.longestBlind) > 0 {
+			t.Errorf("a task wrote on two nodes for %v, %v, %v", c.longest, c.longestCut, c.longestBlind)
+		}
+	})
+}
+
+// TestRebalanceDropsNodeThatRenewedItsLease: a node's JoinGroup fails while its heartbeats succeed, and it loses Kafka
+// just before the rebalance ends without it. Its lease then outlasts the rebalance by almost its whole length.
+func TestRebalanceDropsNodeThatRenewedItsLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newHoldScene(t, 1, 3, atLeastOnce, nil)
+		w := d.w
+		if w.streamOwner().member.State().Leads() {
+			d.drain(w.streamOwner())
+			time.Sleep(time.Second)
+			d.settle()
+		}
+		victim := w.streamOwner()
+		member := victim.member.State().Member
+		refusal := w.kafka.Fault(kfake.Fault{
+			Keys: []kmsg.Key{kmsg.JoinGroup}, Group: chaosGroup, Err: kerr.CoordinatorLoadInProgress, Count: -1,
+			When: func(req kmsg.Request) bool { return req.(*kmsg.JoinGroupRequest).MemberID == member },
+		})
+		w.nodes()[0].member.Rejoin()
+		time.Sleep(2800 * time.Millisecond)
+		d.lasting(cutFromKafka(victim), 20*time.Second)
+		refusal.Remove()
+		time.Sleep(chaosSession)
+		if w.streamOwner() == victim {
+			t.Error("the stream has not moved")
 		}
 		d.finish()
 		if c := w.check; max(c.longest, c.longestCut, c.longestBlind) > 0 {

@@ -115,7 +115,7 @@ func (d *decider) decide(ctx context.Context, t *term, handover bool) (next time
 func (d *decider) input(t *term, handover bool) decide.Input {
 	in := decide.Input{Settings: d.o.Settings, Now: time.Now(), Group: d.member.State(),
 		Configs: d.o.Configs.Snapshot(), Units: d.o.Log.Units(), RevokedAt: d.o.Log.Told(), Drains: d.o.Log.Nodes(),
-		LeaseSlack: d.member.Lease().Slack(), Handover: handover, Fencing: d.o.Fence != nil}
+		LeaseSlack: d.member.Lease().Length(), Handover: handover, Fencing: d.o.Fence != nil}
 	in.Acked = d.leader.acks(in.Units)
 	in.Sightings = d.roster.snapshot(in.Group)
 	in.FenceErrors = d.fencer.failures(t, in.Configs)

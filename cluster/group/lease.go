@@ -67,10 +67,9 @@ func (l *Lease) Left() time.Duration {
 	return time.Duration(left)
 }
 
-// Slack is how much longer than the rebalance timeout a node that Kafka no longer
-// answers, and that gossip shows the others, holds its lease: for so long it may work
-// on although the group has gone on without it.
-func (l *Lease) Slack() time.Duration { return max(0, time.Duration(l.full)-rebalanceTimeout) }
+// Length returns how long a member may work after a rebalance has dropped it. That is a whole lease: heartbeats renew
+// the lease during a rebalance too, so a member that fails to join may have renewed it just before the end.
+func (l *Lease) Length() time.Duration { return time.Duration(l.full) }
 
 // look is called every tickEvery.
 func (l *Lease) look() {
