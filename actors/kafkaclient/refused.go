@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // ProduceError returns the error for a record that Kafka did not write. It names the topic and keeps the broker's
@@ -17,8 +18,11 @@ func ProduceError(rec *kgo.Record, err error) error {
 	switch {
 	case TooLarge(err):
 		cause = &connectors.Error{JavaClass: "org.apache.kafka.common.errors.RecordTooLargeException", Class: connectors.Poison, Cause: err,
-			Msg: fmt.Sprintf("a record of %d bytes is over a limit: max.request.size of the producer (producer.override.max.request.size in the connector's configuration, producer.max.request.size in the worker's), max.message.bytes of topic %s, or message.max.bytes of the broker. Raise it, or set errors.tolerance=all to skip such records",
+			Msg: fmt.Sprintf("a record of %d bytes is over a limit: max.request.size of the producer (producer.override.max.request.size in the connector's configuration, producer.max.request.size in the worker's), max.message.bytes of topic %s, or message.max.bytes of the broker",
 				len(rec.Key)+len(rec.Value), rec.Topic)}
+		const limit = "producer.override.max.request.size"
+		cause = advice.With(cause, advice.BadRecord,
+			advice.Edit("Raise "+limit+", and the topic's max.message.bytes if it is lower.", limit))
 	case AboutRecord(err):
 		class := "org.apache.kafka.common.InvalidRecordException"
 		if errors.Is(err, kerr.InvalidTimestamp) {

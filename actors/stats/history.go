@@ -87,6 +87,9 @@ func ofError(err error, then pipeline.Then) Failure {
 	now := time.Now()
 	f := Failure{First: now, At: now, Count: 1, Then: then, Exception: supervise.CauseClass(err), Text: supervise.Cause(err),
 		Advice: advice.Of(err)}
+	if f.Advice.Cause == "" && supervise.IsPoison(err) {
+		f.Advice.Cause = advice.BadRecord
+	}
 	if m := blamed.FindStringSubmatch(f.Text); m != nil {
 		f.Setting = m[1] + m[2]
 	}

@@ -122,7 +122,8 @@ func (f *Facts) textStage(cause advice.Cause, text string) string {
 	switch lower := strings.ToLower(text); {
 	case strings.Contains(lower, "schema registry"), strings.HasPrefix(lower, "a converter "):
 		return "value.converter"
-	case strings.HasPrefix(text, "Kafka "), strings.Contains(text, "topics.regex"),
+	case strings.HasPrefix(text, "Kafka "), strings.HasPrefix(text, "producing to topic "),
+		strings.Contains(text, "topics.regex"),
 		strings.Contains(text, "_AUTHORIZATION_FAILED"), strings.Contains(text, "SASL"):
 		return stageKafka
 	}

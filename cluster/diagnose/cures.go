@@ -98,6 +98,11 @@ func (f *Facts) generalCures(cause advice.Cause, stage, text string) []advice.Cu
 	case advice.UnresolvedReference:
 		references := f.settingsWhere(func(_, value string) bool { return strings.Contains(value, "${") })
 		return either(references, "Add the missing value to the config provider.")
+	case advice.BadRecord:
+		if f.Kind != "sink" { // a record that a source cannot read never reaches the queue
+			return either(named, "Correct the record at its source, or the settings that describe its format.")
+		}
+		return append(f.keepRecords(), advice.Outside("Change the destination so that it accepts the record."))
 	case advice.Throttled:
 		limits := f.settingsLike(throttleSettings, "")
 		return []advice.Cure{advice.Edit("To read faster, raise or remove "+alternatives(limits)+".", limits...)}
@@ -174,8 +179,9 @@ func (f *Facts) ofFailure(health string, failure cluster.FailureReport) *cluster
 	// A queue does not help against a problem that every record has, such as a missing permission.
 	ofRecords := slices.Contains([]advice.Cause{advice.BadRecord, advice.WrongFormat, advice.SchemaMismatch}, r.Cause)
 	transform := strings.HasPrefix(r.Stage, "transforms.")
-	if len(r.Cures) == 0 && ofRecords {
-		r.Cures = f.acceptRecords(r.Stage)
+	if len(r.Cures) == 0 && ofRecords && transform {
+		settings := f.transformSettings(r.Stage)
+		r.Cures = []advice.Cure{advice.Edit("If the records are valid, correct "+alternatives(settings)+".", settings...)}
 	}
 	if r.Cause == advice.BadRecord || ofRecords && len(given.Cures) == 0 || health == cluster.HealthSkipping {
 		r.Cures = append(r.Cures, f.keepRecords()...)
@@ -189,20 +195,6 @@ func (f *Facts) ofFailure(health string, failure cluster.FailureReport) *cluster
 	}
 	addRestart(r)
 	return r
-}
-
-// acceptRecords returns the cure that makes a transform or Kafka accept a valid record, or nil for other stages.
-func (f *Facts) acceptRecords(stage string) []advice.Cure {
-	switch {
-	case stage == stageKafka:
-		const limit = "producer.override.max.request.size"
-		return []advice.Cure{advice.Edit("If the record is too large, raise "+limit+
-			" and the topic's max.message.bytes.", limit)}
-	case strings.HasPrefix(stage, "transforms."):
-		settings := f.transformSettings(stage)
-		return []advice.Cure{advice.Edit("If the records are valid, correct "+alternatives(settings)+".", settings...)}
-	}
-	return nil
 }
 
 // keepRecords returns the cure that moves failing records to a dead letter queue, unless the connector does so

@@ -109,6 +109,7 @@ func TestExplain(t *testing.T) {
 	refused := failure(fr{Then: "restarts", Message: "password authentication failed for user x"})
 	notJSON := fr{Then: "failed", Stage: "VALUE_CONVERTER", Class: "JsonConverter", Message: "not JSON:"}
 	skipped := fr{Then: "skipped", Count: 30, Stage: "VALUE_CONVERTER", Class: "JsonConverter", Message: "not JSON"}
+	rejected := fr{Then: "failed", Message: "too long", Advice: advice.Advice{Cause: advice.BadRecord}}
 	longAgo, advised := skipped, notJSON
 	longAgo.At = ago(2 * time.Hour)
 	advised.Advice = advice.Advice{Cause: advice.WrongFormat,
@@ -195,6 +196,10 @@ func TestExplain(t *testing.T) {
 			"errors.tolerance=all, " + queueTopic + "=my-sink-dlq and " + queueReplicas + "=-1"},
 		{"one bad record after good ones", []change{failed, failure(notJSON), counts(8, 0, 7)},
 			"FAILED FAILED bad_record value.converter set", "not JSON.", "errors.tolerance=all"},
+		{"a record that a sink rejects", []change{failed, failure(rejected)},
+			"FAILED FAILED bad_record connector set,restart", "too long.", queueTopic},
+		{"a record that a source cannot read", []change{source, failed, failure(rejected)},
+			"FAILED FAILED bad_record connector restart", "too long.", "at its source"},
 		{"the queue is not consumed", []change{failed, failure(notJSON), config("topics.regex", "my.*")},
 			"FAILED FAILED bad_record value.converter set,edit", "not JSON.", "=dlq-my-sink "},
 		{"every queue would be consumed", []change{failed, failure(notJSON), config("topics.regex", ".*")},
