@@ -29,6 +29,10 @@ func Line(lead string, err error, skip ...string) string {
 	text, preamble := lead, ""
 	for e := err; e != nil; e = errors.Unwrap(e) {
 		own := strings.TrimSpace(Own(e))
+		_, complete := e.(Complete) //nolint:errorlint // only this link of the chain counts
+		if complete {
+			own = strings.TrimSpace(e.Error())
+		}
 		bare := strings.TrimRight(own, ": ")
 		switch {
 		case bare == "", slices.Contains(skip, own), strings.Contains(text, bare):
@@ -39,7 +43,7 @@ func Line(lead string, err error, skip ...string) string {
 		default:
 			text = strings.TrimSuffix(text, ".") + ": " + bare
 		}
-		if _, complete := e.(Complete); complete { //nolint:errorlint // only this link of the chain counts
+		if complete {
 			break
 		}
 	}
