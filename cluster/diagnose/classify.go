@@ -13,6 +13,7 @@ var phrases = []struct {
 	cause advice.Cause
 	any   []string
 }{
+	{advice.NoMatch, []string{"no file in ", "no table in ", "matches no topic"}}, // these list users' names
 	{advice.UnresolvedReference, []string{"${", "config provider", "resolving the configuration"}},
 	{advice.Placement, []string{"no node can take it", "placement.require"}},
 	{advice.Throttled, []string{"holds records back"}},
@@ -30,8 +31,7 @@ var phrases = []struct {
 		"cannot be reached", "unknownhost", "connection attempt failed", "communications link failure",
 		"refused. check that"}},
 	{advice.Slow, []string{"has not returned", "has been busy", "is stalled", "is locked by", "are held back"}},
-	{advice.NoMatch, []string{"no file in ", "no table ", "matches no "}},
-	{advice.Configuration, []string{"for configuration ", "missing required configuration"}},
+	{advice.Configuration, []string{"for configuration ", "missing required configuration", "set " + timeZone}},
 	{advice.NotFound, []string{"no such file", "does not exist", "doesn't exist", "not found", "is not there",
 		"couldn't find", "is missing", "no such table"}},
 	{advice.Kafka, []string{"kafka does not", "kafka has not", "transaction coordinator", "transactional id"}},
@@ -42,11 +42,20 @@ var phrases = []struct {
 func classify(text string) advice.Cause {
 	text = strings.ToLower(text)
 	for _, row := range phrases {
-		if slices.ContainsFunc(row.any, func(phrase string) bool { return strings.Contains(text, phrase) }) {
+		if slices.ContainsFunc(row.any, func(phrase string) bool { return hasPhrase(text, phrase) }) {
 			return row.cause
 		}
 	}
 	return advice.Other
+}
+
+// hasPhrase reports whether text has a phrase that does not continue a path or an identifier.
+func hasPhrase(text, phrase string) bool {
+	pieces := strings.Split(text, phrase)
+	return slices.ContainsFunc(pieces[:len(pieces)-1], func(before string) bool {
+		// Kafka's error codes, such as TOPIC_AUTHORIZATION_FAILED, are matched by their end.
+		return strings.Contains(phrase, "_") || strings.TrimRight(before, "_-/") == before
+	})
 }
 
 // The values of [cluster.Reason.Stage], besides the settings of converters and transforms.

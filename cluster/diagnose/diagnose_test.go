@@ -240,6 +240,11 @@ func TestExplain(t *testing.T) {
 		{"waits and cannot write its status", []change{
 			func(_ *Facts, r *cluster.TaskReport) { r.Waiting = cluster.WaitingTrace("Kafka does not respond", now) }},
 			"WAITING WAITING kafka kafka", "Kafka does not respond.", "brokers"},
+		{"a name does not select the cause", []change{
+			waits("the file /in/unreachable (setting file) is not there", advice.Advice{})},
+			"WAITING WAITING not_found connector edit,", "the file", "Correct file"},
+		{"rows from the future", []change{source, waits("rows are ahead; set db.timezone, which is UTC", advice.Advice{})},
+			"WAITING WAITING configuration connector edit", "rows are ahead", "Correct db.timezone."},
 		{"stalled", []change{waits("put has not returned for 10 seconds", advice.Advice{}),
 			func(_ *Facts, r *cluster.TaskReport) { r.StalledAt = new(ago(time.Minute)) }},
 			"STALLED STALLED slow connector ,logs", "put has not returned", ""},
