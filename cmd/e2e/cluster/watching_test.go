@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/testpki"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -20,7 +21,11 @@ import (
 func TestWatching(t *testing.T) {
 	harness.Parallel(t)
 	begin := time.Now()
-	c := harness.StartCluster(t, 2, patient()...)
+	// Only a node with TLS exports the certificate metrics that the alert rules use.
+	key := testpki.NewAuthority(t, "ca").Issue(t, "node").KeyStore()
+	c := harness.StartCluster(t, 2, patient("admin.listeners", "https://127.0.0.1:0",
+		"admin.listeners.https.ssl.keystore.type", "PEM",
+		"admin.listeners.https.ssl.keystore.location", testpki.Write(t, filepath.Join(t.TempDir(), "key.pem"), key))...)
 	asked, topic, dir := c.Nodes[1], harness.Unique("watched"), t.TempDir()
 	harness.CreateTopic(t, c.Addr, topic, 2)
 	harness.ProduceLines(t, c.Addr, topic, harness.NumberedLines("line", 0, 40)...)
