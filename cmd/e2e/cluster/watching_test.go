@@ -118,10 +118,16 @@ func TestWatching(t *testing.T) {
 	explained(source, "RUNNING", "returned no record")
 	bad := topic + "-bad"
 	asked.Put(bad, harness.FileSink(bad, filepath.Join(dir, "bad"), topic, "transforms", "c", "transforms.c.type", "org.apache.kafka.connect.transforms.Cast$Value", "transforms.c.spec", "int8"))
-	r := explained(bad, "FAILED", "")
-	if r.Failure == nil || r.Failure.Setting != "transforms.c" || !strings.HasPrefix(r.Failure.Record, "record "+topic) || !strings.HasPrefix(r.Failure.Sample, "xxxx") || !strings.Contains(r.Do, "errors.tolerance=all") {
-		t.Errorf("the failed record is explained with %+v, %+v", r, r.Failure)
-	}
+	// The details of the failure are missing while the task's node is too busy to report them.
+	harness.Eventually(t, func() string {
+		r := explained(bad, "FAILED", "")
+		if r.Failure == nil || r.Failure.Setting != "transforms.c" ||
+			!strings.HasPrefix(r.Failure.Record, "record "+topic) || !strings.HasPrefix(r.Failure.Sample, "xxxx") ||
+			!strings.Contains(r.Do, "errors.tolerance=all") {
+			return fmt.Sprintf("the failed record is explained with %+v, %+v", r, r.Failure)
+		}
+		return ""
+	})
 
 	asked.Request(202, "PUT", harness.ConnectorPath(sink)+"/resume", nil)
 	harness.Eventually(t, func() string { return dashboardsLack(t, c) })

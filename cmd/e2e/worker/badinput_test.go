@@ -146,7 +146,7 @@ func badDiskFull(t *testing.T, w *harness.Worker, addr string) {
 	lines := harness.NumberedLines(strings.Repeat("full ", 20), 0, 3000)
 	harness.ProduceLines(t, addr, name, lines...)
 	w.Put(name, harness.FileSink(name, out, name, "consumer.override.max.poll.records", "100"))
-	w.WaitLog("put failed and is tried again", out, "no space left on device")
+	w.WaitLog("; put is retried with the same records", out, "no space left on device")
 	w.WaitState(name, "RUNNING RUNNING")
 	if err := mount("-o", "remount,size=16m", dir); err != nil {
 		t.Fatal(err)
