@@ -1,20 +1,13 @@
 package sink
 
 import (
-	"errors"
-
-	"github.com/jackc/pgx/v5/pgconn"
-
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/jdbc/internal/database"
 	"github.com/troupeio/troupe/internal/advice"
 )
 
 // Advice returns the cause and the cure of a failed statement, if they are known.
 func (e *statementError) Advice() advice.Advice {
-	if pg, ok := errors.AsType[*pgconn.PgError](e.err); ok && pg.Code == "42804" {
-		return advice.Advice{Cause: advice.SchemaMismatch, Cures: []advice.Cure{
-			advice.Outside("Change the column's type, or convert the field as the message describes.")}}
-	}
 	if refused(e.err) {
 		return advice.Advice{}
 	}
@@ -23,6 +16,14 @@ func (e *statementError) Advice() advice.Advice {
 
 // DescribesCause implements errtext.Complete: the driver's own text would repeat the message, with details of the row.
 func (e *statementError) DescribesCause() {}
+
+// adviseRefusedRow names the cause of a refused row while it is retried. The worker names it only for a failure.
+func adviseRefusedRow(err error) error {
+	if connectors.ClassOf(err) != connectors.Poison || advice.Of(err).Cause != "" {
+		return err
+	}
+	return advice.With(err, advice.BadRecord)
+}
 
 // adviseMissingTable adds the cures to the error about a missing table. canCreate reports whether the records have a
 // schema from which auto.create can create it. That cure is last: after a rename it splits the rows over two tables.

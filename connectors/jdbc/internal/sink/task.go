@@ -136,7 +136,7 @@ func (t *Task) final(ctx context.Context, err error) error {
 	if t.retries > 0 && fromDatabase(err) {
 		t.retries--
 		t.tc.Timeout(t.c.RetryBackoff)
-		return connectors.Retriable(err)
+		return connectors.Retriable(adviseRefusedRow(err))
 	}
 	t.retries = t.c.Retries
 	return err
