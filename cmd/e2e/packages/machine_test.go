@@ -25,9 +25,11 @@ const bootScript = `set -e
 mount -t tmpfs tmpfs "$1"
 mkdir "$1/changes" "$1/work" "$1/root"
 mount -t overlay overlay -o "lowerdir=/,upperdir=$1/changes,workdir=$1/work" "$1/root"
+mkdir -p "$1/root$3"
+mount -t tmpfs tmpfs "$1/root$3"
 echo uninitialized >"$1/root/etc/machine-id"
 exec systemd-nspawn --quiet --boot --register=no --keep-unit --console=pipe --link-journal=no --directory "$1/root" \
-  --machine "troupe-test-$$" --bind-ro "$2:/mnt/dist" --inaccessible "$3" -- \
+  --machine "troupe-test-$$" --bind-ro "$2:/mnt/dist" -- \
   systemd.unit=sysinit.target systemd.firstboot=off systemd.condition-first-boot=no \
   systemd.mask=systemd-networkd-wait-online.service systemd.mask=systemd-resolved.service`
 
