@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupeio/troupe/cluster/store"
 	"github.com/troupeio/troupe/cluster/workerconfig"
+	"github.com/troupeio/troupe/internal/confine"
 	"github.com/troupeio/troupe/restapi/access"
 	"github.com/troupeio/troupe/restapi/users"
 )
@@ -31,9 +32,10 @@ func configureRoles(o *Options, s *workerconfig.Settings, log *slog.Logger, wron
 	}
 	o.Limits = access.Limits{ProviderPrefixes: s.Values.List(access.PrefixesSetting), GroupID: s.Props["group.id"]}
 	wrong.Add(access.PrefixesSetting, access.CheckPrefixes(o.Limits.ProviderPrefixes))
+	o.Limits.SecretFolders = access.SecretFolders(o.Limits.ProviderPrefixes, s.Values.List(confine.ReadPathsSetting))
 	for key, value := range s.Props {
-		// A connector's clients inherit only prefixed settings, but a prefix may hold any of the login's parts.
-		if strings.Contains(key, ".sasl.") && strings.TrimSpace(value) != "" {
+		// A connector's admin client inherits the settings without a prefix too.
+		if strings.Contains("."+key, ".sasl.") && strings.TrimSpace(value) != "" {
 			o.Limits.WorkerLogsIn = true
 		}
 	}

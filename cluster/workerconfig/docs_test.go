@@ -21,7 +21,7 @@ func TestEverySettingIsRead(t *testing.T) {
 		}
 		rel, _ := filepath.Rel("../..", path)
 		switch rel = filepath.ToSlash(rel); {
-		case d.IsDir() && (strings.HasPrefix(d.Name(), ".") && rel != "." || rel == "bench" || rel == "internal" || filepath.Dir(rel) == "connectors" && rel != "connectors/jar" || rel == "cmd/doctor" || rel == "actors/kafkaclient"):
+		case d.IsDir() && (strings.HasPrefix(d.Name(), ".") && rel != "." || rel == "bench" || filepath.Dir(rel) == "internal" && rel != "internal/confine" || filepath.Dir(rel) == "connectors" && rel != "connectors/jar" || rel == "cmd/doctor" || rel == "actors/kafkaclient"):
 			return filepath.SkipDir
 		case !strings.HasSuffix(rel, ".go"), strings.HasSuffix(rel, "_test.go"):
 			return nil

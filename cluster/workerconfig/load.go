@@ -74,7 +74,7 @@ func Load(ctx context.Context, m Mode, given map[string]string, reg *connectors.
 			return nil, resolver, problems
 		}
 	}
-	s.Notes = append(s.Notes, applyRestrictions(ctx, s, reg)...)
+	s.Notes = append(s.Notes, applyRestrictions(ctx, s, given, reg)...)
 	for _, key := range []string{"key.converter", "value.converter", "header.converter"} {
 		kind := connectors.ConverterKind
 		if key == "header.converter" {

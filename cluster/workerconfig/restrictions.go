@@ -2,10 +2,14 @@ package workerconfig
 
 import (
 	"context"
+	"maps"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/configprovider"
 	"github.com/troupeio/troupe/internal/confine"
 )
 
@@ -35,11 +39,13 @@ var folderList = configdef.Lambda(func(name string, value any) error {
 
 // workerFiles are the settings that name files which no connector should read or change.
 var workerFiles = []string{"offset.storage.file.filename", "rest.users.file", "rest.basic.auth.credentials.file",
-	"audit.log.file", "listeners.https.ssl.keystore.location", "admin.listeners.https.ssl.keystore.location"}
+	"audit.log.file", "listeners.https.ssl.keystore.location", "admin.listeners.https.ssl.keystore.location",
+	"ssl.keystore.location"}
 
 // applyRestrictions denies plugins in reg, and confines the files of this process's connectors. It returns warnings
-// about restrictions that may not do what the operator intends.
-func applyRestrictions(ctx context.Context, s *Settings, reg *connectors.Registry) (notes []Note) {
+// about restrictions that may not do what the operator intends. given has the worker's unresolved properties.
+func applyRestrictions(ctx context.Context, s *Settings, given map[string]string,
+	reg *connectors.Registry) (notes []Note) {
 	for _, pattern := range reg.Deny(ctx, s.Values.List(denySetting)) {
 		notes = append(notes, Note{denySetting, "lists " + pattern + ", which matches no installed plugin", true})
 	}
@@ -48,10 +54,30 @@ func applyRestrictions(ctx context.Context, s *Settings, reg *connectors.Registr
 		return notes
 	}
 	confine.Apply(policy)
-	for _, setting := range workerFiles {
-		if path := strings.TrimSpace(s.Props[setting]); path != "" && confine.Check(path, confine.Read) == nil {
-			notes = append(notes, Note{setting, "names a file in a folder that connectors are allowed to use", true})
+	for _, setting := range slices.Sorted(maps.Keys(given)) {
+		if slices.ContainsFunc(filesOf(setting, given[setting], s.Props[setting]), connectorsMayRead) {
+			notes = append(notes, Note{setting, "names a file in a folder that connectors are allowed to use; " +
+				"move it out of their reach", true})
 		}
 	}
 	return notes
+}
+
+// filesOf returns the private files that a worker setting names, directly or in references.
+func filesOf(setting, given, resolved string) (paths []string) {
+	isProviderLogin := strings.HasPrefix(setting, "config.providers.") && strings.HasSuffix(setting, ".file")
+	if isProviderLogin || slices.Contains(workerFiles, setting) {
+		paths = append(paths, strings.TrimSpace(resolved))
+	}
+	for _, reference := range configprovider.References(given) {
+		_, rest, _ := strings.Cut(reference, ":")
+		if path, _, _ := strings.Cut(rest, ":"); filepath.IsAbs(path) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+func connectorsMayRead(path string) bool {
+	return path != "" && confine.Check(path, confine.Read) == nil
 }

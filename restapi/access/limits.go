@@ -25,6 +25,8 @@ type Limits struct {
 	InternalTopics []string
 	// ProviderPrefixes are the permitted beginnings of the text between ${ and }.
 	ProviderPrefixes []string
+	// SecretFolders hold the files that references read. See [SecretFolders].
+	SecretFolders []string
 	// WorkerLogsIn reports whether the connectors' Kafka clients inherit a SASL login from the worker.
 	WorkerLogsIn bool
 	// GroupID is the group of the workers; "" in standalone mode.
@@ -90,8 +92,9 @@ func (l Limits) permits(connector, ref string) bool {
 	})
 }
 
-// CheckResolved returns an error if a configuration, with its references resolved, reaches an internal topic, the
-// worker's Kafka login, or a consumer group that p may not edit. The error quotes no value, which may be a secret.
+// CheckResolved returns an error if a configuration, with its references resolved, reaches an internal topic, a folder
+// of secrets, the worker's Kafka login, or a consumer group that p may not edit. The error quotes no value, which may
+// be a secret.
 func (l Limits) CheckResolved(p *Principal, connector string, config map[string]string) error {
 	for _, key := range slices.Sorted(maps.Keys(config)) {
 		value := strings.TrimSpace(config[key])
@@ -103,6 +106,9 @@ func (l Limits) CheckResolved(p *Principal, connector string, config map[string]
 		}
 		if topic := l.internalTopicIn(key, value); topic != "" {
 			return fmt.Errorf("%s selects the internal topic %s", key, topic)
+		}
+		if folder := l.secretFolderIn(key, value); folder != "" {
+			return fmt.Errorf("%s is inside %s, which holds secrets; use a reference instead", key, folder)
 		}
 		if why := l.checkClient(p, key, value); why != "" {
 			return fmt.Errorf("%s %s", key, why)
