@@ -127,8 +127,20 @@ func (f *usersFlags) add(c *cobra.Command, name string) error {
 	})
 	if err == nil {
 		fmt.Fprintf(c.OutOrStdout(), "%s user %s: %s\n", done, redact.Printable(name), describeGrants(grants))
+		warnOfRegex(c.ErrOrStderr(), grants)
 	}
 	return err
+}
+
+// warnOfRegex prints a warning for each pattern that looks like a regular expression, and would match no connector.
+func warnOfRegex(w io.Writer, grants []access.Grant) {
+	for _, g := range grants {
+		for _, p := range g.Connectors {
+			if p == ".*" || strings.Contains(p, "-.*") || strings.Contains(p, "_.*") || strings.ContainsAny(p, "^$|") {
+				fmt.Fprintf(w, "warning: %q is not read as a regular expression; the only wildcards are * and ?\n", p)
+			}
+		}
+	}
 }
 
 // readPassword asks twice on a terminal. From a pipe or a file it takes all input but the last line break.
@@ -185,10 +197,12 @@ func (f *usersFlags) token(c *cobra.Command, name string) error {
 		expires = time.Now().Add(f.expires).UTC().Truncate(time.Second)
 	}
 	text, token := users.NewToken(expires)
+	var grants []access.Grant
 	err := users.Edit(f.file, func(file *users.File) error {
 		u, exists := file.User(name)
 		if len(f.roles)+len(f.connectors) > 0 {
-			grants, err := f.grants()
+			var err error
+			grants, err = f.grants()
 			if err := errors.Join(users.CheckName(name), err); err != nil {
 				return err
 			}
@@ -205,6 +219,7 @@ func (f *usersFlags) token(c *cobra.Command, name string) error {
 	})
 	if err == nil {
 		fmt.Fprintln(c.OutOrStdout(), text)
+		warnOfRegex(c.ErrOrStderr(), grants)
 	}
 	return err
 }

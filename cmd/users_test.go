@@ -48,6 +48,7 @@ func TestUsersCommand(t *testing.T) {
 		{"a\nb\n", "add ann --role viewer", "one line"},
 		{strings.Repeat("x", 5000), "add ann --role viewer", "more than 72 bytes"},
 		{"\ufeff pass wörd \r\n", "add ann --role editor --connectors a*,b", "added user ann: editor:a*,b\n"},
+		{"", "add ann --role editor:a-.* --keep-password", `"a-.*" is not read as a regular expression`},
 		{"", "add ann --role viewer --role editor:c --keep-password", "updated user ann: editor:c viewer\n"},
 		{"", "add bob --role viewer --keep-password", `has no user "bob"`},
 		{"", "token bob", "add --role"},

@@ -96,3 +96,28 @@ func TestChooseOffsets(t *testing.T) {
 		}
 	}
 }
+
+func TestExportNamesTheLimitsOfItsUser(t *testing.T) {
+	for patterns, partial := range map[string]bool{`"orders-*"`: true, `"orders-*","*"`: false} {
+		n := &fakeNode{responses: map[string]string{"GET /": "{}", "GET /connectors": "[]",
+			"GET /whoami": `{"user":"ben","grants":[{"role":"editor","connectors":[` + patterns + `]}]}`}}
+		out := n.expect(t, "export", 0, "Exported")
+		if strings.Contains(out, "user ben sees only orders-*") != partial {
+			t.Errorf("with the patterns %s:\n%s", patterns, out)
+		}
+	}
+}
+
+func TestHistoryOfAViewer(t *testing.T) {
+	const config = `"config":{"connector.class":"C","password":"[hidden]"}`
+	n := &fakeNode{responses: map[string]string{
+		"GET /connectors/a/history": `{"revisions":[{"revision":2,` + config + `},{"revision":1,` + config + `}]}`}}
+	n.responses["GET /whoami"] = `{"grants":[{"role":"viewer","connectors":["*"]}]}`
+	n.respond = func(request string) string {
+		if !strings.HasPrefix(request, "GET ") {
+			t.Errorf("a viewer's history sends %s, which the audit log records as a refusal", request)
+		}
+		return ""
+	}
+	n.expect(t, "history a", 0, "changed a secret")
+}

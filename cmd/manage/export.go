@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -67,6 +69,9 @@ func export(ctx context.Context, c *call, file string) error {
 		return wrong("writing the export: %v", err)
 	}
 	fmt.Fprintf(c.Err, "Exported %s.\n", many(len(names), "connector"))
+	if len(c.args) == 0 {
+		warnIfPartial(ctx, c)
+	}
 	if active > 0 {
 		fmt.Fprintf(c.Err, "%d still running: an import repeats the records that are delivered from now on. "+
 			"To move connectors, stop them before the export.\n", active)
@@ -75,6 +80,19 @@ func export(ctx context.Context, c *call, file string) error {
 		fmt.Fprintf(c.Err, "The export holds the secrets of %s in plain text.\n", many(withSecrets, "connector"))
 	}
 	return nil
+}
+
+// warnIfPartial prints a warning if the user's roles may hide connectors, which the node omits from its list.
+func warnIfPartial(ctx context.Context, c *call) {
+	me := c.whoami(ctx)
+	var patterns []string
+	for _, g := range me.Grants {
+		patterns = append(patterns, g.Connectors...)
+	}
+	if len(patterns) > 0 && !slices.Contains(patterns, "*") {
+		fmt.Fprintf(c.Err, "This is not a backup of the whole cluster: user %s sees only %s.\n", me.User,
+			strings.Join(patterns, ", "))
+	}
 }
 
 func saveConnector(ctx context.Context, c *call, name string) (k savedConnector, err error) {

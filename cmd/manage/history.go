@@ -90,12 +90,19 @@ func describeRevision(revisions []restapi.Revision) string {
 	case len(revisions) == 1 || revisions[1].Deleted:
 		return "created"
 	}
-	return "changed " + strings.Join(changedKeys(revisions[1].Config, r.Config), ", ")
+	changed := changedKeys(revisions[1].Config, r.Config)
+	if len(changed) == 0 && checkUnmasked(r.Config) != nil { // masked values look equal
+		return "changed a secret"
+	}
+	return "changed " + strings.Join(changed, ", ")
 }
 
 // maskRevisions hides the secrets of all configurations. It asks for the settings of type PASSWORD by class alone,
 // because validating an old configuration could try its old password on a database.
 func maskRevisions(ctx context.Context, c *call, revisions []restapi.Revision) {
+	if c.whoami(ctx).editsNothing() { // the node has masked them, and would audit each validation as a refusal
+		return
+	}
 	byClass := make(map[string]map[string]bool)
 	for i, r := range revisions {
 		if r.Deleted {

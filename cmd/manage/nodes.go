@@ -36,8 +36,10 @@ func leader(v *restapi.ClusterView) string {
 
 func describe(v *restapi.ClusterView) string {
 	switch {
-	case len(v.Nodes) == 0:
+	case v.Group == "" && len(v.Nodes) == 0:
 		return "one worker"
+	case len(v.Nodes) == 0:
+		return fmt.Sprintf("group %s, which this node has not joined yet", v.Group)
 	case leader(v) == "":
 		return fmt.Sprintf("group %s, %s, no leader yet", v.Group, many(len(v.Nodes), "node"))
 	}
@@ -49,7 +51,9 @@ func nodes(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	if len(v.Nodes) == 0 {
+	if len(v.Nodes) == 0 && v.Group != "" {
+		return wrong("this node has not joined the group %s yet; try again in a few seconds", v.Group)
+	} else if len(v.Nodes) == 0 {
 		return wrong("this worker is alone: there is no cluster")
 	}
 	t := &table{head: []string{"NODE", "STATE", "CONNECTORS", "TASKS", "VERSION", "LABELS", "ADDRESS"},
