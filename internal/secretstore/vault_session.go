@@ -240,5 +240,9 @@ func (s *vaultSession) renew(ctx context.Context, t vaultToken) (vaultToken, err
 	if statusOf(err) == http.StatusBadRequest { // the token is not renewable, as root and batch tokens are not
 		return t, nil
 	}
+	// Leases shrink as a token nears its maximum lifetime, and the last renewal can come too late. A login replaces it.
+	if s.loginPath != "" && time.Until(t.expires) < 2*time.Second {
+		return t, nil
+	}
 	return t, err
 }

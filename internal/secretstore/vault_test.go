@@ -173,3 +173,18 @@ func TestVaultTLSAndNamespace(t *testing.T) {
 	t.Setenv("VAULT_NAMESPACE", "team/b")
 	wantValue(t, open(t, VaultClass), "secret/x:namespace", "team/b")
 }
+
+func TestVaultTokenAtItsMaximumLifetime(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"errors":["past the max TTL, cannot renew"]}`, http.StatusInternalServerError)
+	}))
+	defer server.Close()
+	for loginPath, isError := range map[string]bool{"auth/approle/login": false, "": true} {
+		s := &vaultSession{client: &vaultClient{address: server.URL, http: server.Client()}, timeout: time.Minute,
+			loginPath: loginPath}
+		token, err := s.renew(t.Context(), vaultToken{value: "token", renewAt: time.Now(), expires: time.Now()})
+		if (err != nil) != isError || !token.renewAt.IsZero() {
+			t.Errorf("with the login %q: renewal at %v, %v", loginPath, token.renewAt, err)
+		}
+	}
+}
