@@ -178,6 +178,9 @@ var (
 // regexes accepts a list of regular expressions.
 var regexes = configdef.Lambda(func(name string, value any) error {
 	list, _ := value.([]string)
+	if err := checkTotalSize(name, list); err != nil {
+		return err
+	}
 	for _, text := range list {
 		if _, err := javaregex.Compile(text); err != nil {
 			return configdef.InvalidValue(name, value, "Invalid regex: "+err.Error())
@@ -188,6 +191,13 @@ var regexes = configdef.Lambda(func(name string, value any) error {
 
 var columnMapping = configdef.Lambda(func(name string, value any) error {
 	list, _ := value.([]string)
+	patterns := make([]string, len(list))
+	for i, entry := range list {
+		patterns[i] = entry[:max(0, strings.LastIndexByte(entry, ':'))]
+	}
+	if err := checkTotalSize(name, patterns); err != nil {
+		return err
+	}
 	if _, err := parseColumns(list); err != nil {
 		return configdef.InvalidValue(name, value, err.Error())
 	}
