@@ -3,7 +3,9 @@ package page
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
@@ -28,13 +30,13 @@ func TestPageMends(t *testing.T) {
 		setting, value string // the cure
 	}{
 		{"folder", []string{"file", filepath.Join(dir, "no", "out")}, "no/out.*no such file or directory", "connector", "file", filepath.Join(dir, "folder")},
-		{"transform", []string{"transforms", "t", "transforms.t.type", castValue, "transforms.t.spec", "int8"}, "no JSON.*Edit transforms.t", "transforms.t", "transforms.t.spec", "string"},
-		{"converter", []string{"value.converter", harness.JSONConverter}, "Set value.converter=" + text, "converter", "value.converter", text},
-		{"avro", []string{"value.converter", "io.confluent.connect.avro.AvroConverter", "value.converter.schema.registry.url", "http://" + nobody}, "Set value.converter=" + text, "converter", "value.converter", text},
+		{"transform", []string{"transforms", "t", "transforms.t.type", castValue, "transforms.t.spec", "int8"}, "out of range.*Edit transforms.t", "transforms.t", "transforms.t.spec", "string"},
+		{"converter", []string{"value.converter", harness.JSONConverter}, "value.converter.*StringConverter", "converter", "value.converter", text},
+		{"avro", []string{"value.converter", "io.confluent.connect.avro.AvroConverter", "value.converter.schema.registry.url", "http://" + nobody}, "value.converter.*StringConverter", "converter", "value.converter", text},
 		{"topic", []string{"topics", topic + "-typo", "consumer.override.allow.auto.create.topics", "false"}, "-typo.*does not exist", "", "topics", topic},
 		{"offset", []string{"consumer.override.auto.offset.reset", "none"}, "no reset policy", "topic", "consumer.override.auto.offset.reset", "earliest"},
 		{"place", []string{"placement.require", "zone=z9"}, "placement.require=zone=z9 is not met", "", "placement.require", ""},
-		{"skips", []string{"value.converter", harness.JSONConverter, "errors.tolerance", "all"}, "skipped.*Edit value.converter", "converter", "value.converter", text},
+		{"skips", []string{"value.converter", harness.JSONConverter, "errors.tolerance", "all"}, "skipped.*value.converter", "converter", "value.converter", text},
 		{"letters", []string{"errors.tolerance", "all", "errors.deadletterqueue.topic.name", topic + "-dead"}, "replication", "", "errors.deadletterqueue.topic.replication.factor", "1"},
 		{"broker", []string{"consumer.override.bootstrap.servers", nobody}, nobody, "", "consumer.override.bootstrap.servers", ""},
 	}
@@ -59,6 +61,8 @@ func TestPageMends(t *testing.T) {
 			b.See("output", "Applied; RUNNING after")
 		})
 	}
+	t.Run("unreachable registry", func(t *testing.T) { blamesConverter(t, b.In(t), c, nobody) })
+	t.Run("markup in a record", func(t *testing.T) { keepsRecordText(t, b.In(t), c) })
 	harness.ProduceLines(t, c.Addr, topic, "mended")
 	harness.Eventually(t, func() string {
 		for _, k := range broken {
@@ -68,4 +72,44 @@ func TestPageMends(t *testing.T) {
 		}
 		return ""
 	})
+}
+
+// blamesConverter checks that a schema registry that is unreachable marks the converter, and not the connector.
+func blamesConverter(t *testing.T, b *browsertest.Browser, c *harness.Cluster, registry string) {
+	name := harness.Unique("registry")
+	harness.CreateTopic(t, c.Addr, name, 1)
+	harness.ProduceLines(t, c.Addr, name, "\x00\x00\x00\x00\x01\x02") // a value with the schema id 1
+	c.Nodes[0].Put(name, harness.FileSink(name, filepath.Join(t.TempDir(), "out"), name,
+		"value.converter", "io.confluent.connect.avro.AvroConverter",
+		"value.converter.schema.registry.url", "http://"+registry))
+	visit(b, name)
+	b.See(".diagnosis .cause", registry)
+	b.See(".pipeline .failed", `^converter.*AvroConverter`)
+}
+
+// keepsRecordText follows a record with markup through the views that quote it. On the way it applies a cure with its
+// button.
+func keepsRecordText(t *testing.T, b *browsertest.Browser, c *harness.Cluster) {
+	const markup = `<img src=x onerror=console.error(1)>`
+	name, file := harness.Unique("markup"), filepath.Join(t.TempDir(), "out")
+	harness.CreateTopic(t, c.Addr, name, 1)
+	harness.ProduceLines(t, c.Addr, name, markup, "7")
+	c.Nodes[0].Put(name, harness.FileSink(name, file, name,
+		"transforms", "t", "transforms.t.type", castValue, "transforms.t.spec", "int8",
+		"tap.preview", "text", "errors.deadletterqueue.preview", "text"))
+	seeAsText := func(selector string) {
+		b.See(selector, regexp.QuoteMeta(markup))
+		b.Until(`!document.querySelector('main img')`)
+	}
+	visit(b, name)
+	b.Click("Trace")
+	seeAsText("pre")
+	if q := b.Confirm("Review and apply", true); !strings.Contains(q, name+"-dlq") {
+		t.Errorf("it asks %q", q)
+	}
+	harness.WaitFile(t, file, []string{"7"})
+	b.Click("Dead letters")
+	seeAsText(".preview")
+	b.Click("Logs")
+	seeAsText(".logs")
 }
