@@ -18,7 +18,7 @@ const violations = `axe.run({preload: false, resultTypes: ['violations'], %s}).t
 	.map(v => v.id + ': ' + v.nodes[0].html + ' ' + v.nodes[0].failureSummary))`
 
 // inspect checks the current view with axe-core in both color schemes, and at the width of a phone.
-// If picture is a name, `make pictures` keeps the view for the docs.
+// If picture is a name that ends in light or dark, `make pictures` keeps the view in that scheme for the docs.
 func inspect(t *testing.T, b *browsertest.Browser, picture string) {
 	t.Helper()
 	var loaded bool
@@ -44,8 +44,8 @@ func inspect(t *testing.T, b *browsertest.Browser, picture string) {
 		if b.Eval(fmt.Sprintf(violations, scheme[1]), &found); len(found) > 0 {
 			t.Errorf("axe, in %s: %s", scheme[0], strings.Join(found, "\n"))
 		}
-		if picture != "" && os.Getenv("TROUPE_WRITE_DOCS") != "" {
-			if err := os.WriteFile("docs/web-ui/"+picture+"-"+scheme[0]+".png", b.Picture(), 0o644); err != nil {
+		if strings.HasSuffix(picture, scheme[0]) && os.Getenv("TROUPE_WRITE_DOCS") != "" {
+			if err := os.WriteFile("docs/web-ui/"+picture+".png", b.Picture(), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -193,7 +193,7 @@ func (s pageStory) letters(t *testing.T, b *browsertest.Browser) {
 
 func (s pageStory) offsets(t *testing.T, b *browsertest.Browser) {
 	b.Click("Offsets")
-	b.See("main", `orders-0\s+4\s+4\s+0.*Stop the connector to set`)
+	b.See("main", `Stop the connector to set.*orders-0\s+4\s+4\s+0`)
 	b.Click("Stop")
 	b.See("output", "Stopped; STOPPED")
 	b.Type("New offset of orders-0", "5")
