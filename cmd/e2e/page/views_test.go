@@ -199,6 +199,9 @@ func (s pageStory) offsets(t *testing.T, b *browsertest.Browser) {
 	b.Type("New offset of orders-0", "5")
 	b.Click("Set offsets")
 	b.See("output", "has no offset 5: it goes from 0 to 4")
+	b.Type("New offset of orders-0", "2026-02-31 03:00")
+	b.Click("Set offsets")
+	b.See("output", "2026-02-31 03:00 is not a date")
 	b.Type("New offset of orders-0", "earliest")
 	if q := b.Confirm("Set offsets", false); !strings.Contains(q, "to 0: 4 records will be delivered again") {
 		t.Errorf("it asks %q", q)

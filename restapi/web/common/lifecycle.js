@@ -86,9 +86,12 @@ async function confirmRestart(subject, connectors) {
   if (healthy === 0) return true;
   const finding =
     connectors.length === 1 ? "This connector is healthy." : `Healthy connectors among them: ${healthy}.`;
+  const body = connectors.every(isSuspended)
+    ? "A restart does not resume a paused or stopped connector. Use Resume for that."
+    : `${finding} A restart interrupts the flow of records, and some may be delivered again.`;
   return ask({
     title: `Restart ${subject}?`,
-    body: `${finding} A restart interrupts the flow of records, and some may be delivered again.`,
+    body,
     confirm: "Restart",
   });
 }

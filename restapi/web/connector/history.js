@@ -25,7 +25,7 @@ async function restore({ name, config: current }, { revision, config = {} }) {
   const confirmed = await ask({
     title: `Restore revision ${revision} of ${name}?`,
     body: html`
-      <p>The connector starts with this configuration. Its offsets do not change.</p>
+      <p>The connector gets this configuration. Its offsets do not change.</p>
       <${ChangesTable} changes=${changesBetween(current ?? {}, config)} />
     `,
     confirm: "Restore",

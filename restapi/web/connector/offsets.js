@@ -31,6 +31,10 @@ const nameOf = (partition) =>
  */
 function toTimestamp(input) {
   if (!/^\d{4}-/.test(input)) return input;
+  // JavaScript reads February 31 as a day in March.
+  const [year, month, day] = input.split(/\D/, 3).map(Number);
+  if (new Date(Date.UTC(year, month - 1, day)).getUTCDate() !== day)
+    throw new Error(`${input} is not a date.`);
   // JavaScript reads a date without a time as UTC.
   return new Date(input.length > "2000-01-01".length ? input : `${input}T00:00`).toJSON() ?? input;
 }
@@ -49,21 +53,27 @@ async function planSinkMove(connector, partition, input) {
     const lag = await request("GET", `${connectorPath(connector)}/lag?${new URLSearchParams({ at })}`);
     return lag.partitions.find((other) => nameOf(other) === name)?.at ?? NaN;
   };
-  const target = /^\d[\d,]*$/.test(input)
+  const target = /^(\d+|\d{1,3}(,\d{3})+)$/.test(input)
     ? Number(input.replaceAll(",", ""))
     : await offsetAt(toTimestamp(input));
   const earliest = await offsetAt("earliest");
   if (!(earliest <= target && target <= partition.end)) {
     throw new Error(`${name} has no offset ${input}: it goes from ${earliest} to ${partition.end}.`);
   }
-  const distance = target - (partition.committed ?? partition.end - (partition.records ?? 0));
+  const current = partition.committed ?? partition.end - (partition.records ?? 0);
+  // A transaction marker at the end of a partition has an offset, but it is not a record to skip.
+  const distance = Math.min(target - current, partition.records ?? Infinity);
   const fate = distance < 0 ? "be delivered again" : "be skipped and never written";
+  const outcome =
+    distance === 0
+      ? "no record is skipped or repeated"
+      : `${plural(Math.abs(distance), "record")} will ${fate}`;
   return {
     offset: {
       partition: { kafka_topic: partition.topic, kafka_partition: partition.partition },
       offset: { kafka_offset: target },
     },
-    effect: `${name} to ${target}: ${plural(Math.abs(distance), "record")} will ${fate}.`,
+    effect: `${name} to ${target}: ${outcome}.`,
   };
 }
 

@@ -35,12 +35,8 @@ export function DeadLetterSection({ draft, scrollIntoView }) {
     if (scrollIntoView) body.current?.scrollIntoView({ block: "center" });
   }, [scrollIntoView]);
 
-  const topicName = `${
-    draft
-      .valueOf("name")
-      .replace(/[^\w.-]+/g, "-")
-      .slice(0, 240) || "connector"
-  }-dlq`;
+  const name = draft.valueOf("name");
+  const topicName = `${name.replace(/[^\w.-]+/g, "-").slice(0, 240)}-dlq`;
   const add = () =>
     draft.assign({
       [tolerance]: "all",
@@ -49,9 +45,9 @@ export function DeadLetterSection({ draft, scrollIntoView }) {
     });
   // Without a queue, errors.tolerance=all would drop failed records, so it is removed too.
   const remove = () => draft.assign({ [tolerance]: "", [topic]: "", [replicationFactor]: "" });
-  const settings = [...help].map(([name, documentation]) => {
-    const declared = draft.review?.settings.get(name);
-    return { ...declared, definition: { ...declared?.definition, name, documentation } };
+  const settings = [...help].map(([key, documentation]) => {
+    const declared = draft.review?.settings.get(key);
+    return { ...declared, definition: { ...declared?.definition, name: key, documentation } };
   });
 
   return html`
@@ -62,8 +58,9 @@ export function DeadLetterSection({ draft, scrollIntoView }) {
         ${
           hasQueue(draft)
             ? html`<button onClick=${remove}><${Icon} name="close" />Remove the dead letter queue</button>`
-            : html`<button onClick=${add}><${Icon} name="plus" />Add a dead letter queue</button>`
+            : html`<button disabled=${!name} onClick=${add}><${Icon} name="plus" />Add a dead letter queue</button>`
         }
+        ${!name && !hasQueue(draft) && html`<small>Name the connector first: the queue is named after it.</small>`}
       </div>
     <//>
   `;

@@ -1,4 +1,5 @@
 // The frame of the web UI: the sidebar, and the view that the address names.
+/** @import { Connector } from "../api/types.js" */
 /** @import { Route } from "../common/router.js" */
 import { AppContext, useApp, useLiveState } from "../api/state.js";
 import { ErrorsView } from "../cluster/errors.js";
@@ -12,19 +13,22 @@ import { TopicView } from "../flow/topic.js";
 import { FormView } from "../form/form.js";
 import { PluginChooser } from "../form/plugins.js";
 import { ListView } from "../list/list.js";
-import { useEffect } from "../vendor/hooks.js";
+import { useEffect, useRef } from "../vendor/hooks.js";
 import { Banners } from "./banners.js";
 import { Sidebar } from "./sidebar.js";
 
 /** @param {Route} route */
 function CurrentView({ view, name, tab, query }) {
   const { connectors, error, loaded, may } = useApp();
+  // The form stays open if its connector is deleted, so that the edits are not lost.
+  const edited = useRef(/** @type {Connector | undefined} */ (undefined));
+  edited.current = tab === "edit" ? (connectors.get(name) ?? edited.current) : undefined;
   if (!loaded) return html`<${Loading} error=${error} />`;
   const forbidden = html`<${Notice} tone="info">You need the editor role to change a configuration.<//>`;
 
   switch (view) {
     case "c": {
-      const connector = connectors.get(name);
+      const connector = connectors.get(name) ?? edited.current;
       if (!connector) return html`<${MissingConnectorView} name=${name} />`;
       if (tab !== "edit") return html`<${ConnectorView} connector=${connector} tab=${tab} />`;
       return may("editor", name) ? html`<${FormView} connector=${connector} query=${query} />` : forbidden;
