@@ -41,7 +41,6 @@ func goldenPlugins(t *testing.T, props map[string]string) Catalog {
 
 // TestGoldenValidate replays every recorded validation on the plugins that REST asks.
 func TestGoldenValidate(t *testing.T) {
-	plugins := goldenPlugins(t, nil)
 	type row struct {
 		Mode, Path   string
 		Config       json.RawMessage
@@ -49,7 +48,7 @@ func TestGoldenValidate(t *testing.T) {
 		ResponseBody string `json:"response_body"`
 	}
 	golden.Replay(t, "config_validate.jsonl", func(t *testing.T, r row) (ours, diff string) {
-		p := plugins
+		p := goldenPlugins(t, nil)
 		p.Standalone = r.Mode == "standalone"
 		var config map[string]*string
 		if err := json.Unmarshal(r.Config, &config); err != nil {
