@@ -304,10 +304,10 @@ func TestClusterRefusesKafkaConnect(t *testing.T) {
 	}
 	java := kafkatest.StartConnectFile(t, file, fmt.Sprintf("http://127.0.0.1:%d", port), "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 	n := c.Nodes[0]
-	// Its REST interface answers before it is in the group.
+	// It lists connectors before it has joined the group, but is healthy only afterwards.
 	w := &harness.Worker{Command: &harness.Command{T: t, Process: java.Process}, URL: fmt.Sprintf("http://127.0.0.1:%d", port)}
 	harness.EventuallyIn(t, 2*harness.Timeout, func() string {
-		code, text, err := w.Try("GET", "/connectors", nil)
+		code, text, err := w.Try("GET", "/health", nil)
 		if err != nil || code != 200 {
 			return fmt.Sprintf("Kafka Connect answers %d %s %v", code, text, err)
 		}
