@@ -67,7 +67,7 @@ func limitedUser(t *testing.T, s *dbtest.Server, beforeDrop ...string) {
 
 // privileges reads a cell. The owner of a table is one who may do everything to it.
 func privileges(cell string) []string {
-	if strings.Contains(cell, "must be the user's own") {
+	if strings.Contains(cell, "must own the table") {
 		return []string{"OWNER"}
 	}
 	_, list, _ := strings.Cut(cell, "`")
