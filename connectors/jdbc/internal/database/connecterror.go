@@ -25,8 +25,14 @@ type ConnectError struct {
 // Unwrap returns the driver's error for [errors.Is] and [errors.As]. The list keeps it out of traces.
 func (e *ConnectError) Unwrap() []error { return []error{e.err} }
 
+// sessionError is a failure after the login, while the session is set up. Its text names the step that failed.
+type sessionError struct{ error }
+
+func (e sessionError) Unwrap() error { return e.error }
+
 func (e *ConnectError) Error() string {
 	refusal := serverError(e.err)
+	session, loggedIn := errors.AsType[sessionError](e.err)
 	certificate, untrusted := errors.AsType[*tls.CertificateVerificationError](e.err)
 	network, unreachable := errors.AsType[*net.OpError](e.err)
 	severalHosts := strings.Contains(e.server.at, ",") // each may have its own cause
@@ -34,6 +40,8 @@ func (e *ConnectError) Error() string {
 	case RefusedLogin(e.err):
 		return fmt.Sprintf("%s refuses the login: %s", e.server, refusal)
 	case severalHosts:
+	case loggedIn && refusal != "":
+		return fmt.Sprintf("connecting to %s: %v", e.server, session)
 	case refusal != "":
 		return fmt.Sprintf("%s refuses the connection: %s", e.server, refusal)
 	case untrusted:

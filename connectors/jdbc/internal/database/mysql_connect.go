@@ -31,6 +31,7 @@ func (t *mysqlTurns) Connect(ctx context.Context) (driver.Conn, error) {
 			if err = t.setUp(ctx, conn); err == nil {
 				return conn.Conn, nil
 			}
+			err = sessionError{err}
 			_ = conn.Close() // it has done nothing
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", host, err))

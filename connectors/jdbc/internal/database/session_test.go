@@ -77,6 +77,8 @@ func TestMySQLSessions(t *testing.T) {
 			{"mariadb", "sessionVariables=sql_mode='PAD_CHAR_TO_FULL_LENGTH'", "SELECT @@sql_mode", ""},
 			{"mariadb", "sessionVariables=sql_mode='STRICT_TRANS_TABLES'", strict, "1"},
 			{"mariadb", "initSql=SET @a=1,@b=2;SET @a=@a+@b", "SELECT @a", "3"},
+			{"mariadb", "initSql=SELEC 1", "SELECT 1", "error: running the URL's initSql"},
+			{"mysql", "sessionVariables=absent=1", "SELECT 1", "error: setting the URL's sessionVariables"},
 			{"mysql", "connectionCollation=utf8_unicode_ci", "SELECT @@collation_connection", "utf8mb4_unicode_ci"},
 
 			{"mariadb", "timezone=+05:30", zone, "+05:30"},
