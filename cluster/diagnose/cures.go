@@ -102,6 +102,9 @@ func (f *Facts) generalCures(cause advice.Cause, stage, text string) []advice.Cu
 		if f.Kind != "sink" { // a record that a source cannot read never reaches the queue
 			return either(named, "Correct the record at its source, or the settings that describe its format.")
 		}
+		if strings.HasSuffix(stage, ".converter") { // the destination has not seen the record
+			return append(f.keepRecords(), advice.Outside("Correct the producer that wrote the record."))
+		}
 		return append(f.keepRecords(), advice.Outside("Change the destination so that it accepts the record."))
 	case advice.Throttled:
 		limits := f.settingsLike(throttleSettings, "")

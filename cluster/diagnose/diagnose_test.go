@@ -110,6 +110,8 @@ func TestExplain(t *testing.T) {
 	notJSON := fr{Then: "failed", Stage: "VALUE_CONVERTER", Class: "JsonConverter", Message: "not JSON:"}
 	skipped := fr{Then: "skipped", Count: 30, Stage: "VALUE_CONVERTER", Class: "JsonConverter", Message: "not JSON"}
 	rejected := fr{Then: "failed", Message: "too long", Advice: advice.Advice{Cause: advice.BadRecord}}
+	undecodable := rejected
+	undecodable.Stage = "VALUE_CONVERTER"
 	longAgo, advised := skipped, notJSON
 	longAgo.At = ago(2 * time.Hour)
 	advised.Advice = advice.Advice{Cause: advice.WrongFormat,
@@ -198,6 +200,8 @@ func TestExplain(t *testing.T) {
 			"FAILED FAILED bad_record value.converter set", "not JSON.", "errors.tolerance=all"},
 		{"a record that a sink rejects", []change{failed, failure(rejected)},
 			"FAILED FAILED bad_record connector set,restart", "too long.", queueTopic},
+		{"a record that a converter rejects", []change{failed, failure(undecodable)},
+			"FAILED FAILED bad_record value.converter set,restart", "too long.", "Correct the producer"},
 		{"a record that a source cannot read", []change{source, failed, failure(rejected)},
 			"FAILED FAILED bad_record connector restart", "too long.", "at its source"},
 		{"the queue is not consumed", []change{failed, failure(notJSON), config("topics.regex", "my.*")},
