@@ -78,7 +78,7 @@ export function filterAndSort(app, query) {
   const hasWords = (connector) => {
     if (words.length === 0) return true;
     const { name, type, config, diagnosis } = connector;
-    const cause = diagnosis.healthy ? "" : diagnosis.summary;
+    const cause = diagnosis.health === "RUNNING" ? "" : diagnosis.summary;
     const fields = [name, diagnosis.health, type, config["connector.class"], cause, nodesOf(connector, app)];
     const text = fields.join(" ").toLowerCase();
     return words.every((word) => text.includes(word));

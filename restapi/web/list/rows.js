@@ -100,7 +100,7 @@ function ConnectorRow({ connector, trend, selected, onToggle }) {
   const checkbox = html`
     <input type="checkbox" data-key="x" aria-label="Select ${name}" checked=${selected} onChange=${onToggle} />
   `;
-  const detail = healthy
+  const detail = health === "RUNNING"
     ? html`<small>${type} · ${pluginOf(connector)}</small>`
     : html`<small class="cause ${toneOf(health)}" title=${summary} data-summary>${summary}</small>`;
   return html`
