@@ -74,15 +74,16 @@ func (s pageStory) connector(t *testing.T, b *browsertest.Browser) {
 	inspect(t, b, "")
 }
 
-// logs finds the lines of each task, whichever node runs it.
+// logs finds the lines of a task through every node.
 func (s pageStory) logs(t *testing.T, b *browsertest.Browser) {
-	visit(b, "products")
+	visit(b, "orders")
 	b.Click("Logs")
-	for _, node := range []string{"n1", "n2", "n3"} {
-		b.See(".logs tr", `INFO\s+`+node+`\s`)
+	b.See(".logs tr", `INFO\s+n[123]\s`)
+	owner := s.Nodes[0].View().Tasks()["billing-0"].Node
+	for _, node := range []int{2, 1, 0} {
+		b.Open(s.Nodes[node].URL + "/ui/#/c/billing/logs")
+		b.See(".logs tr", `ERROR\s+`+owner+`\s`)
 	}
-	visit(b, "billing")
-	b.Click("Logs")
 	b.Choose("Level", "Errors")
 	b.See(".logs tbody", `^(?!.*INFO).*ERROR.*out of range`)
 	inspect(t, b, "")
