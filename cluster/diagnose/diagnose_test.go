@@ -110,8 +110,6 @@ func TestExplain(t *testing.T) {
 	notJSON := fr{Then: "failed", Stage: "VALUE_CONVERTER", Class: "JsonConverter", Message: "not JSON:"}
 	skipped := fr{Then: "skipped", Count: 30, Stage: "VALUE_CONVERTER", Class: "JsonConverter", Message: "not JSON"}
 	rejected := fr{Then: "failed", Message: "too long", Advice: advice.Advice{Cause: advice.BadRecord}}
-	undecodable := rejected
-	undecodable.Stage = "VALUE_CONVERTER"
 	longAgo, advised := skipped, notJSON
 	longAgo.At = ago(2 * time.Hour)
 	advised.Advice = advice.Advice{Cause: advice.WrongFormat,
@@ -200,8 +198,6 @@ func TestExplain(t *testing.T) {
 			"FAILED FAILED bad_record value.converter set", "not JSON.", "errors.tolerance=all"},
 		{"a record that a sink rejects", []change{failed, failure(rejected)},
 			"FAILED FAILED bad_record connector set,restart", "too long.", queueTopic},
-		{"a record that a converter rejects", []change{failed, failure(undecodable)},
-			"FAILED FAILED bad_record value.converter set,restart", "too long.", "Correct the producer"},
 		{"a record that a source cannot read", []change{source, failed, failure(rejected)},
 			"FAILED FAILED bad_record connector restart", "too long.", "at its source"},
 		{"the queue is not consumed", []change{failed, failure(notJSON), config("topics.regex", "my.*")},
@@ -261,6 +257,10 @@ func TestExplain(t *testing.T) {
 		{"skipped long ago", []change{failure(longAgo)}, "RUNNING RUNNING none", "It runs and is caught up", ""},
 		{"records await replay", []change{failure(skipped), letters(DeadLetters{Count: 5, At: now})},
 			"RUNNING SKIPPING bad_record value.converter edit,replay", "5 dead-letter records await replay: not JSON", ""},
+		{"the converter has read other records", []change{failure(skipped), letters(DeadLetters{Count: 5, At: now}),
+			config("errors.tolerance", "all"), config("errors.deadletterqueue.topic.name", "dead"),
+			func(_ *Facts, r *cluster.TaskReport) { r.Records = 100 }},
+			"RUNNING SKIPPING bad_record value.converter ,replay", "5 dead-letter records", "Correct the producer"},
 		{"they still do after a restart", []change{letters(DeadLetters{Count: 1, Newest: skipped})},
 			"RUNNING SKIPPING bad_record value.converter replay,edit", "1 dead-letter record awaits replay: not JSON", ""},
 		{"a capped count", []change{letters(DeadLetters{Count: 20000, Capped: true, Newest: skipped})},
