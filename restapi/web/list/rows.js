@@ -100,9 +100,10 @@ function ConnectorRow({ connector, trend, selected, onToggle }) {
   const checkbox = html`
     <input type="checkbox" data-key="x" aria-label="Select ${name}" checked=${selected} onChange=${onToggle} />
   `;
-  const detail = health === "RUNNING"
-    ? html`<small>${type} · ${pluginOf(connector)}</small>`
-    : html`<small class="cause ${toneOf(health)}" title=${summary} data-summary>${summary}</small>`;
+  const detail =
+    health === "RUNNING"
+      ? html`<small>${type} · ${pluginOf(connector)}</small>`
+      : html`<small class="cause ${toneOf(health)}" title=${summary} data-summary>${summary}</small>`;
   return html`
     <tr class="row" data-connector=${name}>
       <td class="column-select">${app.may("operator", name) && checkbox}</td>
