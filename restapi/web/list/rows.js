@@ -96,7 +96,7 @@ function GroupRow({ group, members }) {
 function ConnectorRow({ connector, trend, selected, onToggle }) {
   const app = useApp();
   const { name, type, diagnosis, metrics, tasks } = connector;
-  const { health, healthy, summary } = diagnosis;
+  const { health, summary } = diagnosis;
   const checkbox = html`
     <input type="checkbox" data-key="x" aria-label="Select ${name}" checked=${selected} onChange=${onToggle} />
   `;
