@@ -160,18 +160,23 @@ func (step cure) follow(c *subject) {
 		}
 		return fmt.Sprintf("no cure has the action %q for %q: %+v", step.action, step.setting, e.Reasons)
 	})
-	if step.outside != nil {
-		step.outside(c)
-	}
+	// Read the command first: a task that retries may recover from the outside work alone, and then has no advice.
+	var command string
 	switch step.action {
 	case "":
 	case advice.ActionEdit:
-		c.shell("troupe set --no-wait " + c.name + " '" + step.setting + "=" + step.value(c) + "'")
+		command = "troupe set --no-wait " + c.name + " '" + step.setting + "=" + step.value(c) + "'"
 	case advice.ActionSet:
-		c.shell(c.advisedCommand("set", step.setting+"="+advised.Settings[step.setting]) + " --no-wait")
+		command = c.advisedCommand("set", step.setting+"="+advised.Settings[step.setting]) + " --no-wait"
 	case advice.ActionReplay:
-		c.shell(c.advisedCommand("dlq", "replay"))
+		command = c.advisedCommand("dlq", "replay")
 	default:
-		c.shell(c.advisedCommand(string(step.action), "") + " --no-wait")
+		command = c.advisedCommand(string(step.action), "") + " --no-wait"
+	}
+	if step.outside != nil {
+		step.outside(c)
+	}
+	if command != "" {
+		c.shell(command)
 	}
 }
