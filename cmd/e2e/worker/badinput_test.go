@@ -254,7 +254,7 @@ func TestBrokerRefuses(t *testing.T) {
 	harness.AppendLines(t, in, "short", strings.Repeat("x", 10_000), "after")
 	config := harness.FileSource(name, in, name, "batch.size", "1")
 	w.Put(name, config)
-	w.WaitTrace(name, "RUNNING FAILED", name, "MESSAGE_TOO_LARGE", "max.message.bytes", "errors.tolerance=all", "10000")
+	w.WaitTrace(name, "RUNNING FAILED", name, "MESSAGE_TOO_LARGE", "max.message.bytes", "Raise producer.override", "10000")
 	w.Put(name, harness.With(config, "errors.tolerance", "all"))
 	harness.Eventually(t, func() string {
 		got := harness.Values(harness.NewTopicReader(t, addr, name).Await(2))
