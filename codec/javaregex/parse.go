@@ -17,6 +17,13 @@ const maxDepth = 500
 // so a long pattern in a validation request could otherwise exhaust the worker's memory.
 const maxSize = 1 << 18
 
+// maxUnrolled bounds the number of a pattern's constructs after package regexp has copied the operand of each {m,n}.
+// That package refuses counts above maxUnrolledCount; the backtracking engine then runs the pattern, and copies nothing.
+const (
+	maxUnrolled      = 1 << 21
+	maxUnrolledCount = 1000
+)
+
 // parser follows the order in which java.util.regex reads a pattern, because the
 // index in an error message is where that reader stood.
 type parser struct {
@@ -28,6 +35,8 @@ type parser struct {
 	names   map[string]int
 	depth   int
 	size    int // see maxSize
+
+	unrolled int // see maxUnrolled
 }
 
 func newParser(pattern string) *parser {
@@ -148,6 +157,17 @@ func (p *parser) grow(n int) {
 	}
 }
 
+// unroll counts n, whose parts have been counted since p.unrolled was before, once for each of its repetitions.
+func (p *parser) unroll(before int, n *node) {
+	copies := 1
+	if count := max(n.min, n.max); n.kind == kindRepeat && count <= maxUnrolledCount {
+		copies = max(1, count)
+	}
+	if p.unrolled = before + (p.unrolled-before+1)*copies; p.unrolled > maxUnrolled {
+		p.failAt("Pattern is too large", -1)
+	}
+}
+
 func (p *parser) alternation() *node {
 	p.enter()
 	defer func() { p.depth-- }()
@@ -170,9 +190,12 @@ func (p *parser) sequence() *node {
 		if c == '|' || c == ')' {
 			break
 		}
+		before := p.unrolled
 		if n := p.atom(c); n != nil {
 			p.grow(1 + len(n.set))
-			subs = append(subs, p.closure(n))
+			n = p.closure(n)
+			p.unroll(before, n)
+			subs = append(subs, n)
 		}
 	}
 	switch len(subs) {

@@ -208,12 +208,18 @@ func FuzzCompile(f *testing.F) {
 }
 
 func TestLargePatternIsRefused(t *testing.T) {
-	for _, pattern := range []string{strings.Repeat("a", maxSize+1), strings.Repeat("|", maxSize+1), strings.Repeat(`\p{L}`, 1000)} {
+	for _, pattern := range []string{strings.Repeat("a", maxSize+1), strings.Repeat("|", maxSize+1),
+		strings.Repeat(`\p{L}`, 1000), strings.Repeat("a{1000}|", 3000), strings.Repeat("(a{30}){30}|", 3000)} {
 		if _, err := Compile(pattern); err == nil || !strings.HasPrefix(err.Error(), "Pattern is too large") {
 			t.Errorf("%.10s: %.40v", pattern, err)
 		}
 	}
 	if _, err := Compile(strings.Repeat(`public\.orders_\d+|`, 1000) + "x"); err != nil {
 		t.Errorf("a list of 1,000 tables: %.40v", err)
+	}
+	for _, pattern := range []string{`.{0,5000000}`, `(\w{1,255}\.){1,127}`, `(a{1000}){1000}`} {
+		if _, err := Compile(pattern); err != nil {
+			t.Errorf("%s: %v", pattern, err)
+		}
 	}
 }

@@ -14,7 +14,7 @@ func checkTotalSize(setting string, patterns []string) error {
 	_, err := javaregex.Compile(strings.Join(patterns, "|"))
 	if e, ok := errors.AsType[*javaregex.SyntaxError](err); ok && e.Desc == "Pattern is too large" {
 		return configdef.ErrorOn(setting, "%s is too large: its regular expressions may have about 260,000 characters "+
-			"in all, and a Unicode class counts as hundreds", setting)
+			"in all, and a Unicode class or a long repetition counts as more", setting)
 	}
 	return nil
 }
