@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -16,12 +15,8 @@ import (
 	"github.com/troupeio/troupe/internal/seldom"
 )
 
-const (
-	// minPause keeps retry.backoff.ms=0 from flooding a store that is down.
-	minPause = 50 * time.Millisecond
-	// stageStep is the memory that an encoded file takes before it asks the worker's budget for more.
-	stageStep = 512 << 10
-)
+// minPause keeps retry.backoff.ms=0 from flooding a store that is down.
+const minPause = 50 * time.Millisecond
 
 // sender encodes and uploads single objects. It is safe for concurrent use.
 type sender struct {
@@ -126,60 +121,4 @@ func (s *sender) persist(ctx context.Context, call func() error) error {
 		s.metrics.retries.Add(1)
 		retry.Sleep(ctx, max(s.options.Pause, minPause))
 	}
-}
-
-// stage receives a file from its container. The file is complete before its upload begins, so that a slow store holds
-// no encoder.
-type stage struct {
-	sender    *sender
-	buffer    spool.Buffer
-	checked   int64 // the buffer's memory when the budget was last asked
-	overdrawn bool  // this stage has set sender.overdrawn
-	err       error // of the spill file
-}
-
-func (s *stage) encode(ctx context.Context, f File, p *part) error {
-	encoders.acquire()
-	defer encoders.release()
-	err := f.Container.Write(s, p.rows(ctx))
-	if err == nil {
-		return nil
-	}
-	if s.err != nil {
-		err = s.err
-	} else {
-		err = fmt.Errorf("encoding the object %q: %w", f.Name, err)
-	}
-	s.reset()
-	return err
-}
-
-// Write implements [io.Writer].
-func (s *stage) Write(p []byte) (int, error) {
-	s.buffer.Append(p)
-	if s.overdrawn || s.buffer.Memory() < s.checked+stageStep {
-		return len(p), nil
-	}
-	tc := s.sender.tc
-	if s.sender.metrics.reserve(tc) > 0 {
-		switch err := s.buffer.Spill(); {
-		case err == nil:
-		case !connectors.IsDiskFull(err):
-			s.err = spillError(tc, err)
-		case s.sender.overdrawn.CompareAndSwap(false, true):
-			s.overdrawn = true
-		default:
-			s.err = connectors.Retriable(spillError(tc, err))
-		}
-	}
-	s.checked = s.buffer.Memory()
-	return len(p), s.err
-}
-
-func (s *stage) reset() {
-	s.buffer.Reset()
-	if s.overdrawn {
-		s.sender.overdrawn.Store(false)
-	}
-	s.checked, s.overdrawn, s.err = 0, false, nil
 }
