@@ -3,6 +3,7 @@ package avrodata
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"github.com/troupeio/troupe/codec/avro/schema"
 	"github.com/troupeio/troupe/codec/data"
@@ -12,15 +13,16 @@ import (
 type encOp uint8
 
 const (
-	encInt     encOp = iota // int8 to int64 as int or long
-	encFloat                // as float
-	encDouble               // float32, float64 and whole numbers as double
-	encIntAs                // a whole number as float
-	encBoolean              //
-	encText                 // a string, or bytes, as they are
-	encEnum                 //
-	encFixed                //
-	encDecimal              // as bytes
+	encInt         encOp = iota // int8 to int64 as int or long
+	encFloat                    // as float
+	encDouble                   // float32 and float64 as double
+	encIntAsFloat               //
+	encIntAsDouble              //
+	encBoolean                  //
+	encText                     // a string, or bytes, as they are
+	encEnum                     //
+	encFixed                    //
+	encDecimal                  // as bytes
 	encFixedDecimal
 	encDate // date, time and timestamp
 	encArray
@@ -37,7 +39,8 @@ type Encoder struct {
 	op       encOp
 	kind     data.Kind // of values in Java
 	optional bool
-	branch   []byte // the index of the union's branch; empty outside unions
+	inUnion  bool
+	branch   int64  // the index of the union's branch
 	null     []byte // the index of null; nil where Avro has no null
 	schema   *data.Schema
 	known    *data.Schema // another schema that is equal to schema
@@ -59,71 +62,88 @@ var errEncodeDepth = data.Errorf("The value nests too deeply for Avro")
 
 // Append appends v as one datum. After an error, the result may end with a part of the datum. An Encoder is not safe
 // for concurrent use.
-func (e *Encoder) Append(dst []byte, v data.Value) ([]byte, error) {
-	var r run
-	return r.encode(dst, e, v)
+func (e *Encoder) Append(dst []byte, v data.Value) ([]byte, error) { return e.encode(dst, v, 0) }
+
+// encode appends a value that is nested in depth others.
+func (e *Encoder) encode(dst []byte, v data.Value, depth int) ([]byte, error) {
+	return encodeFields(dst, []encField{{enc: e}}, []data.Value{v}, depth)
 }
 
-// run encodes one value.
-type run struct {
-	depth int
-}
-
-func (r *run) encode(dst []byte, e *Encoder, v data.Value) ([]byte, error) {
-	if v.IsNull() {
-		switch {
-		case e.op == encAnything:
-			return append(dst, anythingNull...), nil
-		case !e.optional:
-			return dst, data.Errorf("Found null value for non-optional schema")
-		case e.null == nil:
-			return dst, data.Errorf("The Avro schema has no null for the optional schema %s", e.schema)
+// encodeFields appends a value for each field. It takes all fields of a struct, so that a scalar costs no call.
+func encodeFields(dst []byte, fields []encField, values []data.Value, depth int) (_ []byte, err error) {
+	for i := range fields {
+		f := &fields[i]
+		if f.at < 0 {
+			dst = append(dst, f.constant...)
+			continue
 		}
-		return append(dst, e.null...), nil
-	}
-	switch e.op {
-	case encUnion, encAnything:
-	default:
-		if v.Kind() != e.kind {
+		e, v := f.enc, values[f.at]
+		if v.Kind() == data.KindNull {
+			if v = f.def; v.Kind() == data.KindNull {
+				if dst, err = e.appendNull(dst); err != nil {
+					return dst, err
+				}
+				continue
+			}
+		}
+		if v.Kind() != e.kind && e.op != encUnion && e.op != encAnything {
 			return dst, e.mismatch(v)
 		}
-		dst = append(dst, e.branch...)
-	}
-	switch e.op {
-	case encInt:
-		return binary.AppendVarint(dst, v.Int()), nil
-	case encText:
-		return append(binary.AppendVarint(dst, int64(len(v.Bytes()))), v.Bytes()...), nil
-	case encFloat:
-		return binary.LittleEndian.AppendUint32(dst, math.Float32bits(float32(v.Float()))), nil
-	case encDouble:
-		f := v.Float()
-		if v.Kind() != data.KindFloat32 && v.Kind() != data.KindFloat64 {
-			f = float64(v.Int())
+		if e.inUnion {
+			dst = binary.AppendVarint(dst, e.branch)
 		}
-		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(f)), nil
-	case encIntAs:
-		return binary.LittleEndian.AppendUint32(dst, math.Float32bits(float32(v.Int()))), nil
-	case encBoolean:
-		return append(dst, byte(v.Int())), nil
-	case encEnum:
-		i, ok := e.symbols[v.Str()]
-		if !ok {
-			return dst, data.Errorf("%q is not a symbol of the enum %s", v.Str(), e.schema.Name())
+		switch e.op {
+		case encInt:
+			dst = binary.AppendVarint(dst, v.Int())
+		case encText:
+			text := v.Bytes()
+			dst = append(binary.AppendVarint(dst, int64(len(text))), text...)
+		case encFloat:
+			dst = binary.LittleEndian.AppendUint32(dst, math.Float32bits(float32(v.Float())))
+		case encDouble:
+			dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(v.Float()))
+		case encIntAsFloat:
+			dst = binary.LittleEndian.AppendUint32(dst, math.Float32bits(float32(v.Int())))
+		case encIntAsDouble:
+			dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(float64(v.Int())))
+		case encBoolean:
+			dst = append(dst, byte(v.Int()))
+		case encEnum:
+			dst, err = e.appendSymbol(dst, v)
+		case encDate:
+			var n int64
+			n, err = dateNumber(e.schema.Logical(), v)
+			dst = binary.AppendVarint(dst, n)
+		case encDecimal:
+			dst, err = e.appendSizedDecimal(dst, v)
+		case encFixed, encFixedDecimal:
+			dst, err = e.appendFixed(dst, v)
+		default:
+			dst, err = e.composite(dst, v, depth+1)
 		}
-		return binary.AppendVarint(dst, int64(i)), nil
-	case encDate:
-		n, err := dateNumber(e.schema.Logical(), v)
-		return binary.AppendVarint(dst, n), err
-	case encDecimal, encFixed, encFixedDecimal:
-		return e.appendBytes(dst, v)
+		if err != nil {
+			return dst, err
+		}
 	}
-	if r.depth++; r.depth > schema.MaxDepth {
-		return dst, errEncodeDepth
+	return dst, nil
+}
+
+func (e *Encoder) appendNull(dst []byte) ([]byte, error) {
+	switch {
+	case !e.optional:
+		return dst, data.Errorf("Found null value for non-optional schema")
+	case e.null == nil:
+		return dst, data.Errorf("The Avro schema has no null for the optional schema %s", e.schema)
 	}
-	dst, err := r.composite(dst, e, v)
-	r.depth--
-	return dst, err
+	return append(dst, e.null...), nil
+}
+
+func (e *Encoder) appendSymbol(dst []byte, v data.Value) ([]byte, error) {
+	i, ok := e.symbols[v.Str()]
+	if !ok {
+		return dst, data.Errorf("%q is not a symbol of the enum %s", v.Str(), e.schema.Name())
+	}
+	return binary.AppendVarint(dst, int64(i)), nil
 }
 
 func (e *Encoder) mismatch(v data.Value) error {
@@ -138,7 +158,19 @@ func (e *Encoder) mismatch(v data.Value) error {
 	return data.Errorf("Invalid type for %s: class %s", e.schema.Type(), class)
 }
 
-func (e *Encoder) appendBytes(dst []byte, v data.Value) ([]byte, error) {
+// appendSizedDecimal appends a decimal's bytes after their number.
+func (e *Encoder) appendSizedDecimal(dst []byte, v data.Value) ([]byte, error) {
+	at := len(dst)
+	dst, err := appendDecimal(append(dst, 0), e.schema, v)
+	size := len(dst) - at - 1
+	if size >= 64 { // the size needs more than the one byte that was left for it
+		return slices.Replace(dst, at, at+1, binary.AppendVarint(nil, int64(size))...), err
+	}
+	binary.PutVarint(dst[at:], int64(size))
+	return dst, err
+}
+
+func (e *Encoder) appendFixed(dst []byte, v data.Value) ([]byte, error) {
 	var tmp [40]byte
 	b := v.Bytes()
 	if e.op != encFixed {
@@ -148,8 +180,6 @@ func (e *Encoder) appendBytes(dst []byte, v data.Value) ([]byte, error) {
 		}
 	}
 	switch {
-	case e.op == encDecimal:
-		return append(binary.AppendVarint(dst, int64(len(b))), b...), nil
 	case e.op == encFixed && len(b) != e.size:
 		return dst, data.Errorf("A value of %d bytes for the fixed %s of %d bytes", len(b), e.schema.Name(), e.size)
 	case len(b) > e.size:
@@ -161,18 +191,25 @@ func (e *Encoder) appendBytes(dst []byte, v data.Value) ([]byte, error) {
 	return append(dst, b...), nil
 }
 
-func (r *run) composite(dst []byte, e *Encoder, v data.Value) ([]byte, error) {
+func (e *Encoder) composite(dst []byte, v data.Value, depth int) ([]byte, error) {
+	if depth > schema.MaxDepth {
+		return dst, errEncodeDepth
+	}
 	var err error
 	switch e.op {
 	case encStruct:
-		return r.encodeStruct(dst, e, v.Struct())
+		st := v.Struct()
+		if !e.knows(st.Schema()) {
+			return dst, data.Errorf("Mismatching struct schema")
+		}
+		return encodeFields(dst, e.fields, st.Values(), depth)
 	case encArray:
 		elems := v.Elems()
 		if len(elems) > 0 {
 			dst = binary.AppendVarint(dst, int64(len(elems)))
 		}
 		for _, x := range elems {
-			if dst, err = r.encode(dst, e.elem, x); err != nil {
+			if dst, err = e.elem.encode(dst, x, depth); err != nil {
 				return dst, err
 			}
 		}
@@ -183,18 +220,18 @@ func (r *run) composite(dst []byte, e *Encoder, v data.Value) ([]byte, error) {
 			dst = binary.AppendVarint(dst, int64(m.Len()))
 		}
 		for i := range m.Len() {
-			if dst, err = r.encode(dst, e.key, m.KeyAt(i)); err != nil {
+			if dst, err = e.key.encode(dst, m.KeyAt(i), depth); err != nil {
 				return dst, err
 			}
-			if dst, err = r.encode(dst, e.elem, m.At(i)); err != nil {
+			if dst, err = e.elem.encode(dst, m.At(i), depth); err != nil {
 				return dst, err
 			}
 		}
 		return append(dst, 0), nil
 	case encAnything:
-		return r.encodeAnything(dst, v)
+		return encodeAnything(dst, v, depth)
 	}
-	return r.encodeUnion(dst, e, v)
+	return e.encodeUnion(dst, v, depth)
 }
 
 func (e *Encoder) knows(s *data.Schema) bool {
@@ -208,42 +245,8 @@ func (e *Encoder) knows(s *data.Schema) bool {
 	return true
 }
 
-func (r *run) encodeStruct(dst []byte, e *Encoder, st *data.StructValue) ([]byte, error) {
-	if !e.knows(st.Schema()) {
-		return dst, data.Errorf("Mismatching struct schema")
-	}
-	vals := st.Values()
-	var err error
-	for i := range e.fields {
-		f := &e.fields[i]
-		if f.at < 0 {
-			dst = append(dst, f.constant...)
-			continue
-		}
-		v := vals[f.at]
-		fe := f.enc
-		if v.IsNull() {
-			v = f.def
-		} else if v.Kind() == fe.kind && fe.op <= encText {
-			switch fe.op {
-			case encInt:
-				dst = binary.AppendVarint(append(dst, fe.branch...), v.Int())
-				continue
-			case encText:
-				dst = binary.AppendVarint(append(dst, fe.branch...), int64(len(v.Bytes())))
-				dst = append(dst, v.Bytes()...)
-				continue
-			}
-		}
-		if dst, err = r.encode(dst, fe, v); err != nil {
-			return dst, err
-		}
-	}
-	return dst, nil
-}
-
 // encodeUnion writes the field that is set, the first when there are several.
-func (r *run) encodeUnion(dst []byte, e *Encoder, v data.Value) ([]byte, error) {
+func (e *Encoder) encodeUnion(dst []byte, v data.Value, depth int) ([]byte, error) {
 	st := v.Struct()
 	if st == nil {
 		return dst, e.mismatch(v)
@@ -260,7 +263,7 @@ func (r *run) encodeUnion(dst []byte, e *Encoder, v data.Value) ([]byte, error) 
 			if f.enc == nil {
 				return dst, data.Errorf("The Avro union has no branch for the field %s of %s", e.schema.Fields()[i].Name, e.schema.Name())
 			}
-			return r.encode(append(dst, f.constant...), f.enc, x)
+			return f.enc.encode(append(dst, f.constant...), x, depth)
 		}
 	}
 	if e.null == nil || !e.optional {
@@ -276,7 +279,7 @@ var anythingNull = make([]byte, len(anything.Fields))
 var anythingAt = [...]int{data.KindBoolean: 0, data.KindBytes: 1, data.KindFloat64: 2, data.KindFloat32: 3, data.KindInt8: 4,
 	data.KindInt16: 4, data.KindInt32: 4, data.KindInt64: 5, data.KindString: 6, data.KindArray: 7, data.KindMap: 8}
 
-func (r *run) encodeAnything(dst []byte, v data.Value) ([]byte, error) {
+func encodeAnything(dst []byte, v data.Value, depth int) ([]byte, error) {
 	k := v.Kind()
 	if k == data.KindStruct || k == data.KindDecimal || k == data.KindDate {
 		return dst, data.Errorf("Unknown Java type for schemaless data: class %s", k.JavaClass())
@@ -294,13 +297,17 @@ func (r *run) encodeAnything(dst []byte, v data.Value) ([]byte, error) {
 	case data.KindBytes, data.KindString:
 		dst = append(binary.AppendVarint(dst, int64(len(v.Bytes()))), v.Bytes()...)
 	case data.KindArray:
-		dst, err = r.composite(dst, &Encoder{op: encArray, elem: anyEncoder}, v)
+		dst, err = anyArray.composite(dst, v, depth)
 	case data.KindMap:
-		dst, err = r.composite(dst, &Encoder{op: encEntries, key: anyEncoder, elem: anyEncoder}, v)
+		dst, err = anyMap.composite(dst, v, depth)
 	default:
 		dst = binary.AppendVarint(dst, v.Int())
 	}
 	return append(dst, anythingNull[at+1:]...), err
 }
 
-var anyEncoder = &Encoder{op: encAnything, optional: true}
+var (
+	anyEncoder = &Encoder{op: encAnything, optional: true, null: anythingNull}
+	anyArray   = &Encoder{op: encArray, elem: anyEncoder}
+	anyMap     = &Encoder{op: encEntries, key: anyEncoder, elem: anyEncoder}
+)

@@ -63,7 +63,7 @@ func (p *planner) compile(s *data.Schema, a *schema.Schema) (*Encoder, error) {
 		if at < 0 {
 			return nil, mismatched(s, a)
 		}
-		e.branch = branchIndex(at)
+		e.inUnion, e.branch = true, int64(at)
 		a = a.Branches[at]
 	}
 	return e, p.plain(e, s, a)
@@ -233,9 +233,9 @@ func (p *planner) plain(e *Encoder, s *data.Schema, a *schema.Schema) error {
 		case e.kind == data.KindDate:
 			e.op = encDate
 		case a.Type == schema.Float:
-			e.op = encIntAs
+			e.op = encIntAsFloat
 		case a.Type == schema.Double:
-			e.op = encDouble
+			e.op = encIntAsDouble
 		default:
 			e.op = encInt
 		}
