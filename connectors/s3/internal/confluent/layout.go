@@ -23,6 +23,7 @@ type layout struct {
 	partitioner        partitioner
 	directorySettings  []string // decide whether a record has a directory
 	affix              string
+	oneDirectory       bool // all records of a partition, except tombstones, have the same directory
 	interval           int64
 	cutAtNewDirectory  bool
 	tombstones         string // behavior.on.null.values, in lower case
@@ -57,6 +58,8 @@ func newLayout(v *configdef.Values, tc connectors.SinkTaskContext) *layout {
 		l.directorySettings = []string{"timestamp.extractor", "timestamp.field"}
 	} else if class == partitionerPackage+fieldPartitioner {
 		l.partitioner, l.directorySettings = newByFields(v), []string{"partition.field.name", "value.converter"}
+	} else {
+		l.oneDirectory = l.affix != "PREFIX" && l.affix != "SUFFIX"
 	}
 	if v.Bool("report.null.values.to.dlq") {
 		l.skippedTombstone = data.Errorf("the record is a tombstone, and behavior.on.null.values is ignore")
@@ -78,15 +81,18 @@ func (l *layout) NewRotation(tp connectors.TopicPartition) engine.Rotation {
 type rotation struct {
 	*layout
 	partition int32
-	group     string  // of the record that was routed last: its topic, a zero byte and its directory
+	group     string  // the last group that was built: a topic, a zero byte and a directory
 	base      int64   // the time of the first record
 	previous  *object // of the last record
 }
 
 // Route implements [engine.Rotation].
 func (t *rotation) Route(r *data.Record, clock int64) (route engine.Route, err error) {
-	b := append(append(t.scratch[:0], r.Topic...), 0)
 	tombstone := r.Value.IsNull()
+	if o := t.previous; t.oneDirectory && !tombstone && o != nil && !o.tombstones && o.topic == r.Topic {
+		return engine.Route{Group: o.group}, nil
+	}
+	b := append(append(t.scratch[:0], r.Topic...), 0)
 	switch {
 	case !tombstone:
 		if b, err = t.appendDirectory(b, r, clock); err != nil {
@@ -139,8 +145,8 @@ func appendSchemaName(b []byte, s *data.Schema) []byte {
 // Open implements [engine.Rotation].
 func (t *rotation) Open(r *data.Record, route engine.Route) (engine.Object, error) {
 	n := len(r.Topic)
-	o := &object{rotation: t, topic: route.Group[:n], directory: route.Group[n+1:], remembered: r.ValueSchema,
-		tombstones: r.Value.IsNull()}
+	o := &object{rotation: t, group: route.Group, topic: route.Group[:n], directory: route.Group[n+1:],
+		remembered: r.ValueSchema, tombstones: r.Value.IsNull()}
 	return o, o.checkNames(r.OriginalOffset)
 }
 

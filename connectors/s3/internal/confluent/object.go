@@ -10,7 +10,8 @@ import (
 // object is the open values, keys and headers of one directory. It implements [engine.Object].
 type object struct {
 	rotation         *rotation
-	topic, directory string
+	group            string
+	topic, directory string // the parts of group
 	tombstones       bool
 
 	// remembered is the schema of the directory's first record, even if that was a bad record. It decides the cuts.
