@@ -26,6 +26,15 @@ type Container interface {
 	Write(w io.Writer, rows Rows) error
 }
 
+// Framer is a container that leaves the rows unchanged and only puts frames around their chunks. A caller that stores
+// the rows can therefore read the file from them and the frames, without a copy.
+type Framer interface {
+	Container
+	// AppendFrame appends the bytes that precede a chunk of count rows and size bytes. first reports whether the frame
+	// begins the file. The frame with the count 0 ends the file.
+	AppendFrame(dst []byte, first bool, size, count int) []byte
+}
+
 // Plain is the container of text and bytes: the rows between a header and a footer.
 type Plain struct {
 	Header string

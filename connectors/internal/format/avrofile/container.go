@@ -53,11 +53,38 @@ type container struct {
 	header []byte // ends with the sync marker
 }
 
-// NewContainer returns the format of files whose rows are Avro data of the given schema.
+// NewContainer returns the format of files whose rows are Avro data of the given schema. With the codec Null it is a
+// [format.Framer].
 func NewContainer(schemaText string, c Codec) format.Container {
 	var marker [syncSize]byte
 	_, _ = rand.Read(marker[:]) // never fails
-	return &container{codec: c, header: header(schemaText, codecNames[c], marker[:])}
+	file := &container{codec: c, header: header(schemaText, codecNames[c], marker[:])}
+	if c == Null {
+		return uncompressed{file}
+	}
+	return file
+}
+
+func (c *container) marker() []byte { return c.header[len(c.header)-syncSize:] }
+
+func appendBlockPrefix(dst []byte, size, count int) []byte {
+	return binary.AppendVarint(binary.AppendVarint(dst, int64(count)), int64(size))
+}
+
+// uncompressed is a container with the codec Null.
+type uncompressed struct{ *container }
+
+// AppendFrame implements [format.Framer]. Each chunk is a block.
+func (u uncompressed) AppendFrame(dst []byte, first bool, size, count int) []byte {
+	if first {
+		dst = append(dst, u.header...)
+	} else {
+		dst = append(dst, u.marker()...)
+	}
+	if count == 0 {
+		return dst
+	}
+	return appendBlockPrefix(dst, size, count)
 }
 
 func header(schemaText, codec string, marker []byte) []byte {
@@ -127,8 +154,8 @@ func (b *blockWriter) write(rows []byte, count int) error {
 	if err != nil {
 		return err
 	}
-	prefix := binary.AppendVarint(binary.AppendVarint(b.prefix[:0], int64(count)), int64(len(block)))
-	for _, part := range [...][]byte{prefix, block, b.file.header[len(b.file.header)-syncSize:]} {
+	prefix := appendBlockPrefix(b.prefix[:0], len(block), count)
+	for _, part := range [...][]byte{prefix, block, b.file.marker()} {
 		if _, err := b.w.Write(part); err != nil {
 			return err
 		}

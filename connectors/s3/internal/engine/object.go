@@ -23,14 +23,16 @@ type part struct {
 	last   run // follows runs
 }
 
-func (p *part) add(row []byte) {
+// count adds a row of the given size to the last run.
+func (p *part) count(size int) {
 	if p.last.size >= runSize {
 		p.runs, p.last = append(p.runs, p.last), run{}
 	}
-	p.buffer.Append(row)
-	p.last.size += len(row)
+	p.last.size += size
 	p.last.rows++
 }
+
+func (p *part) allRuns() []run { return append(p.runs, p.last) }
 
 func (p *part) reset() {
 	p.buffer.Reset()
@@ -46,11 +48,7 @@ func (p *part) rows(ctx context.Context) format.Rows {
 		defer runBuffers.Put(pooled)
 		scratch := pooled[:]
 		var at int64
-		for i := 0; i <= len(p.runs); i++ {
-			r := p.last
-			if i < len(p.runs) {
-				r = p.runs[i]
-			}
+		for _, r := range p.allRuns() {
 			if r.size > len(scratch) {
 				scratch = make([]byte, r.size)
 			}
@@ -103,9 +101,12 @@ func newObject(layout Object, group, suffix string, s *spool.Spool) *object {
 
 // add appends a record's rows and returns their size.
 func (o *object) add(rows *Rows) (size int64) {
-	for i, row := range rows {
-		o.parts[i].add(row)
-		size += int64(len(row))
+	for i := range rows {
+		p, row := &o.parts[i], rows[i]
+		if p.count(len(row)); len(row) > 0 {
+			p.buffer.Append(row)
+			size += int64(len(row))
+		}
 	}
 	o.size += size
 	o.records++

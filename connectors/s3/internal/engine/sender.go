@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/connectors"
-	"github.com/troupeio/troupe/connectors/internal/format"
 	"github.com/troupeio/troupe/connectors/s3/internal/engine/spool"
 	"github.com/troupeio/troupe/connectors/s3/internal/store"
 	"github.com/troupeio/troupe/internal/retry"
@@ -77,16 +76,12 @@ func (s *sender) exists(ctx context.Context, name string) (bool, error) {
 }
 
 func (s *sender) sendFile(ctx context.Context, f File, p *part, b *batch) error {
-	body := &p.buffer
-	if plain, ok := f.Container.(format.Plain); !ok || plain != (format.Plain{}) {
-		staged := &stage{sender: s, buffer: s.spool.Buffer()}
-		defer staged.reset()
-		if err := s.persist(ctx, func() error { return staged.encode(ctx, f, p) }); err != nil {
-			return err
-		}
-		p.reset()
-		body = &staged.buffer
+	staged := &stage{sender: s, buffer: s.spool.Buffer()}
+	defer staged.reset()
+	if err := s.persist(ctx, func() error { return staged.prepare(ctx, f, p) }); err != nil {
+		return err
 	}
+	body := &staged.file
 	return s.persist(ctx, func() error {
 		if s.options.Overwrite {
 			if err := s.uploader.confirm(b); err != nil {
