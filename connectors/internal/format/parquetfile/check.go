@@ -18,11 +18,17 @@ func (p *Plan) Check(row []byte) error {
 	if len(row) > maxRowBytes {
 		return data.Errorf("Parquet cannot hold a record of %d bytes: the limit is %d MiB", len(row), maxRowBytes>>20)
 	}
-	if !p.hasDecimals && !p.hasOptionalItems && int64(len(row))*int64(len(p.leaves)) <= maxRowValues {
-		return nil
+	end := p.decimalsEnd // later columns can hold any value, unless there are too many values or a null item
+	if p.hasOptionalItems || int64(len(row))*int64(len(p.leaves)) > maxRowValues {
+		end = len(p.leaves)
 	}
 	c := checker{cursor: cursor{data: row}}
-	c.value(p.root)
+	for _, field := range p.root.children {
+		if field.first >= end {
+			break
+		}
+		c.value(field)
+	}
 	if c.err == nil && c.values > maxRowValues {
 		return data.Errorf("Parquet cannot hold a record of %d values: the limit is %d", c.values, maxRowValues)
 	}

@@ -29,9 +29,10 @@ func newDecimal(precision int32) *decimal {
 	return d
 }
 
-// holds reports whether a value has at most the column's number of digits.
+// holds reports whether a value has at most the column's number of digits. A value that is shorter than d.max always
+// does.
 func (d *decimal) holds(v []byte) bool {
-	return d.max == nil || compareDecimals(v, d.max) <= 0 && compareDecimals(v, d.min) >= 0
+	return d.max == nil || len(v) < len(d.max) || compareDecimals(v, d.max) <= 0 && compareDecimals(v, d.min) >= 0
 }
 
 // trimDecimal removes the leading bytes that only repeat the sign. Readers refuse values that are longer than their

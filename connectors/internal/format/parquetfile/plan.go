@@ -46,7 +46,7 @@ type Plan struct {
 	elements []pq.SchemaElement // the Parquet schema, depth first
 	avro     string             // the text of the Avro schema
 
-	hasDecimals      bool
+	decimalsEnd      int  // follows the last decimal column
 	hasOptionalItems bool // in two-level lists
 }
 
@@ -303,7 +303,7 @@ func (b *builder) primitive(s *schema.Schema, at place) *leaf {
 		e.TypeLength.Set(int32(s.Size))
 	}
 	if precision, scale, ok := decimalType(s); ok {
-		l.decimal, b.hasDecimals = newDecimal(precision), true
+		l.decimal, b.decimalsEnd = newDecimal(precision), len(b.leaves)+1
 		annotate(&e, deprecated.Decimal, &pq.DecimalType{Precision: precision, Scale: scale})
 		e.Precision.Set(precision)
 		e.Scale.Set(scale)

@@ -131,6 +131,21 @@ func TestCheckRefusesDecimalsBeyondTheirPrecision(t *testing.T) {
 	}
 }
 
+func TestCheckFindsDecimalsAmongOtherColumns(t *testing.T) {
+	p := compile(t, `{"type":"record","name":"R","fields":[{"name":"a","type":`+decimalOf(2, 0)+`},
+		{"name":"b","type":"int"},{"name":"c","type":`+wideRecord("W", 2, decimalOf(2, 0))+`},
+		{"name":"d","type":"int"}]}`, TwoLevel)
+	row := func(a, c0, c1 string) []byte {
+		return append(appendDecimal(appendDecimal(append(appendDecimal(nil, a), 2), c0), c1), 2)
+	}
+	if err := p.Check(row("99", "99", "-99")); err != nil {
+		t.Error(err)
+	}
+	expectDataError(t, p.Check(row("100", "1", "1")), "the field a has more digits")
+	expectDataError(t, p.Check(row("1", "100", "1")), "the field c.f0 has more digits")
+	expectDataError(t, p.Check(row("1", "1", "-100")), "the field c.f1 has more digits")
+}
+
 func TestCheckRefusesNullsInTwoLevelLists(t *testing.T) {
 	row := []byte{4, 2, 2, 0, 0} // [1, null]
 	expectDataError(t, compile(t, recordOf(optionalInts), TwoLevel).Check(row), "the array v has a null item")

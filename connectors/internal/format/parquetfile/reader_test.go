@@ -215,7 +215,11 @@ func FuzzReader(f *testing.F) {
 		r, err := Open(bytes.NewReader(file), int64(len(file)))
 		var row []byte
 		for i := 0; i < 1000 && err == nil; i++ {
-			if row, err = r.Next(row[:0]); err == nil && errors.Is(r.plan.Check(row), errNotAvro) {
+			if row, err = r.Next(row[:0]); err != nil {
+				break
+			}
+			c := checker{cursor: cursor{data: row}}
+			if c.value(r.plan.root); errors.Is(c.err, errNotAvro) {
 				t.Fatalf("row %d is not Avro data: %x", i, row)
 			}
 		}

@@ -93,7 +93,7 @@ func (w *writer) appendRows(chunk []byte, count int) error {
 	e.cursor = cursor{data: chunk}
 	for ; count > 0 && w.err == nil; count-- {
 		from := e.at
-		e.value(w.plan.root, 0)
+		e.values(w.plan.root.children, 0)
 		w.rows++
 		w.rowBytes += e.at - from
 		if w.err = e.err; w.err == nil && w.rowBytes >= w.nextCheck {
