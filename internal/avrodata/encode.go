@@ -70,23 +70,26 @@ func (e *Encoder) encode(dst []byte, v data.Value, depth int) ([]byte, error) {
 }
 
 // encodeFields appends a value for each field. It takes all fields of a struct, so that a scalar costs no call.
-func encodeFields(dst []byte, fields []encField, values []data.Value, depth int) (_ []byte, err error) {
+func encodeFields(dst []byte, fields []encField, values []data.Value, depth int) ([]byte, error) {
 	for i := range fields {
+		var err error
 		f := &fields[i]
 		if f.at < 0 {
 			dst = append(dst, f.constant...)
 			continue
 		}
 		e, v := f.enc, values[f.at]
-		if v.Kind() == data.KindNull {
-			if v = f.def; v.Kind() == data.KindNull {
-				if dst, err = e.appendNull(dst); err != nil {
-					return dst, err
+		kind := v.Kind()
+		if kind == data.KindNull {
+			if v, kind = f.def, f.def.Kind(); kind == data.KindNull {
+				if !e.optional || e.null == nil {
+					return dst, e.nullError()
 				}
+				dst = append(dst, e.null...)
 				continue
 			}
 		}
-		if v.Kind() != e.kind && e.op != encUnion && e.op != encAnything {
+		if kind != e.kind && e.op != encUnion && e.op != encAnything {
 			return dst, e.mismatch(v)
 		}
 		if e.inUnion {
@@ -128,14 +131,11 @@ func encodeFields(dst []byte, fields []encField, values []data.Value, depth int)
 	return dst, nil
 }
 
-func (e *Encoder) appendNull(dst []byte) ([]byte, error) {
-	switch {
-	case !e.optional:
-		return dst, data.Errorf("Found null value for non-optional schema")
-	case e.null == nil:
-		return dst, data.Errorf("The Avro schema has no null for the optional schema %s", e.schema)
+func (e *Encoder) nullError() error {
+	if !e.optional {
+		return data.Errorf("Found null value for non-optional schema")
 	}
-	return append(dst, e.null...), nil
+	return data.Errorf("The Avro schema has no null for the optional schema %s", e.schema)
 }
 
 func (e *Encoder) appendSymbol(dst []byte, v data.Value) ([]byte, error) {
