@@ -83,27 +83,32 @@ type Naming struct {
 	Suffix        string // precedes the extension; empty unless another object may have the same offset
 }
 
-// Reason is the cause of a rotation. It is a metric label.
-type Reason string
+// Reason is the cause of a rotation. The zero value is none.
+type Reason uint8
 
-// The reasons that a [Route] can give.
+// The reasons. A [Route] can give the exported ones.
 const (
-	ByInterval  Reason = "interval"
-	ByDirectory Reason = "directory"
+	noCut Reason = iota
+	ByInterval
+	ByDirectory
+	byRecords
+	byBytes
+	byAge
+	bySchedule
+	bySchema
+	byObjects
+	byCommit
+	byPlanSize
+	byRebuild
+	byRewind
 )
 
-const (
-	byRecords  Reason = "records"
-	byBytes    Reason = "bytes"
-	byAge      Reason = "age"
-	bySchedule Reason = "schedule"
-	bySchema   Reason = "schema"
-	byObjects  Reason = "open_files"
-	byCommit   Reason = "commit"
-	byPlanSize Reason = "plan_size"
-	byRebuild  Reason = "rebuild"
-	byRewind   Reason = "rewind"
-)
+// String returns the reason's metric label.
+func (r Reason) String() string {
+	return [...]string{ByInterval: "interval", ByDirectory: "directory", byRecords: "records", byBytes: "bytes",
+		byAge: "age", bySchedule: "schedule", bySchema: "schema", byObjects: "open_files", byCommit: "commit",
+		byPlanSize: "plan_size", byRebuild: "rebuild", byRewind: "rewind"}[r]
+}
 
 // Fatal marks an error of a [Layout] that ends the task regardless of errors.tolerance.
 func Fatal(err error) error { return fatalError{err} }

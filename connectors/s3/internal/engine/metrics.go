@@ -71,7 +71,7 @@ func (m *metrics) collect() []connectors.Metric {
 	defer m.mu.Unlock()
 	for _, reason := range slices.Sorted(maps.Keys(m.rotations)) {
 		metric := counter("rotations", "Rotations by reason.", float64(m.rotations[reason]))
-		metric.Labels = map[string]string{"reason": string(reason)}
+		metric.Labels = map[string]string{"reason": reason.String()}
 		out = append(out, metric)
 	}
 	return out

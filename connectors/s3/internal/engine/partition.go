@@ -118,7 +118,7 @@ func (p *partition) append(r *data.Record) (skipped bool, err error) {
 				return false, err
 			}
 		}
-		if reason == "" {
+		if reason == noCut {
 			return false, p.write(r, route, o)
 		}
 		p.cut(reason)
@@ -130,7 +130,7 @@ func (p *partition) admit(r *data.Record, route Route, o *object) (*object, Reas
 	t, open := p.task, p.open
 	if p.rebuild == nil { // in a rebuild only the plan and the records themselves cut
 		switch {
-		case route.Cut != "":
+		case route.Cut != noCut:
 			return nil, route.Cut, nil
 		case o == nil && t.options.MaxObjects > 0 && len(open.objects) >= t.options.MaxObjects:
 			return nil, byObjects, nil
@@ -139,18 +139,18 @@ func (p *partition) admit(r *data.Record, route Route, o *object) (*object, Reas
 		}
 	}
 	if o == nil || r.OriginalOffset >= o.limit {
-		return nil, "", nil
+		return nil, noCut, nil
 	}
 	fit, err := o.layout.Fit(r)
 	switch {
 	case err != nil || fit == NextObject:
-		return nil, "", err
+		return nil, noCut, err
 	case fit == NextRotation:
 		return nil, bySchema, nil
 	case fit == FullRotation:
 		return nil, byRecords, nil
 	}
-	return o, "", nil
+	return o, noCut, nil
 }
 
 // write adds a record to o, or to a new object if o is nil.

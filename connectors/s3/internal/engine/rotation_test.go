@@ -34,7 +34,7 @@ func TestCuts(t *testing.T) {
 		{bySchedule, Options{Schedule: everyMinute}, testLayout{}, "g0a g0a", "a/0+0[0 1]", 2},
 		{byCommit, Options{CutAtCommit: true}, testLayout{perObject: 2}, "g0a g0a g0a", "a/0+0[0 1] a/0+2[2]", 3},
 	} {
-		t.Run(string(c.reason), func(t *testing.T) {
+		t.Run(c.reason.String(), func(t *testing.T) {
 			withRig(t, func(r *rig) {
 				r.options, r.layout = c.options, c.layout
 				r.start()
@@ -45,7 +45,7 @@ func TestCuts(t *testing.T) {
 				r.idle(time.Millisecond)
 				r.wantCommit(c.committed)
 				r.wantObjects(c.objects)
-				r.wantMetric("rotations_total "+string(c.reason), 1)
+				r.wantMetric("rotations_total "+c.reason.String(), 1)
 			})
 		})
 	}
