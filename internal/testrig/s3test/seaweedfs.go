@@ -88,12 +88,15 @@ func identities() []byte {
 		identity(ReadOnlyAccessKey, `"Read","List"`), identity(WriteOnlyAccessKey, `"Write"`))
 }
 
-// ready writes an object, because the S3 port opens before a volume server has registered.
+// ready writes two objects. The S3 port opens before a volume server has registered, and a master that has created its
+// first volume delays all further writes until it is 15 seconds old.
 func (s *Server) ready(ctx context.Context) error {
 	b := &Bucket{s.URL, "ready"}
 	_, created := b.do(ctx, http.MethodPut, "", nil, nil) // fails after a restart, when the bucket exists
-	if _, err := b.do(ctx, http.MethodPut, "probe", nil, make([]byte, 4096)); err != nil {
-		return errors.Join(created, err)
+	for range 2 {
+		if _, err := b.do(ctx, http.MethodPut, "probe", nil, make([]byte, 4096)); err != nil {
+			return errors.Join(created, err)
+		}
 	}
 	return nil
 }
