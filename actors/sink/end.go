@@ -62,7 +62,7 @@ func (r *sinkRun) End(orderly bool) {
 	closeAll := func() {
 		if r.member.client != nil {
 			if parts.Instance != "" && r.run.Final() && r.lease.Allowed() {
-				r.member.leave()
+				r.member.leave() // a task that ends for good must not keep its partitions for a session
 			}
 			r.member.closeClient()
 		}
@@ -135,6 +135,9 @@ const closeWait = 500 * time.Millisecond
 func (r *member) closeClient() {
 	t := time.AfterFunc(closeWait, r.cutClient)
 	defer t.Stop()
+	if r.parts.Load().Instance == "" {
+		r.leave()
+	}
 	r.client.CloseAllowingRebalance()
 }
 
@@ -150,12 +153,24 @@ func (p *Parts) close(lapsed bool) {
 	}
 }
 
-// leave takes the static member out of its group: a task that ends for good must
-// not keep its partitions for a session.
+// joinWait is how long the client gets to leave its group by itself.
+const joinWait = 200 * time.Millisecond
+
+// leave takes the member out of its group, which would otherwise wait for it for a whole session. The client does not
+// do that for a static member, or while its JoinGroup is in flight. It is stopped first, or it would join again.
 func (r *member) leave() {
-	ctx, cancel := context.WithTimeout(context.Background(), leaveWait)
+	parts := r.parts.Load()
+	r.client.AllowRebalance()
+	stopping, cancel := context.WithTimeout(context.Background(), joinWait)
+	defer cancel()
+	err := r.client.LeaveGroupContext(stopping)
+	if id, _ := r.client.GroupMetadata(); parts.Instance == "" && (err == nil || id == "") {
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.clientLife, leaveWait)
 	defer cancel()
 	if err := r.leaveGroup(ctx, "the task ended"); err != nil {
-		r.Log.Warn("leaving the consumer group failed; its partitions stay with the ended task for a session", "group", r.parts.Load().Group, "err", err)
+		r.Log.Warn("leaving the consumer group failed; its partitions stay with the ended task for a session",
+			"group", parts.Group, "err", err)
 	}
 }

@@ -83,6 +83,7 @@ type planner struct {
 	rig     *planRig
 	onPut   func(p *planner, records []data.Record)
 	stop    func()
+	final   bool // the task ends for good when it stops
 	mayFail bool
 	states  *tasktest.States
 
@@ -185,7 +186,7 @@ func (r *planRig) start(p *planner, instance string, edit func(*sink.Spec, *sink
 	}
 	pid := sys.Root.Spawn(sink.Props(spec, false))
 	p.stop = sync.OnceFunc(func() {
-		sys.Root.Send(pid, task.Stop{})
+		sys.Root.Send(pid, task.Stop{Final: p.final})
 		tasktest.Eventually(r.t, "the stop", func() bool {
 			return states.Last() == "UNASSIGNED" || states.Last() == "FAILED" && p.mayFail
 		})
