@@ -2,8 +2,11 @@ package sink
 
 import (
 	"context"
+	"errors"
+	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupeio/troupe/connectors"
@@ -35,13 +38,37 @@ func (r *consumeLoop) refuseRecreated(topic string) error {
 	if !usesPlans {
 		return nil
 	}
-	if !r.topicExists(topic) {
-		if uncommitted > 0 {
-			r.Log.Warn("records of a deleted topic were read but not committed, and may be missing from the target",
-				"topic", topic, "records", uncommitted)
-		}
-		return nil
+	exists, err := r.topicExists(topic)
+	if exists {
+		return recreatedError(topic, uncommitted)
 	}
+	if err == nil {
+		r.deleted.topics.Store(topic, uncommitted)
+	}
+	if uncommitted > 0 {
+		r.Log.Warn("records of a deleted topic were read but not committed, and may be missing from the target",
+			"topic", topic, "records", uncommitted)
+	}
+	return nil
+}
+
+// deletedTopics has the topics that were deleted while a plugin with plans read them. It is safe for concurrent use.
+type deletedTopics struct {
+	topics sync.Map // from the name to the number of uncommitted records
+}
+
+// refuse returns an error if one of the partitions belongs to a topic that replaces a deleted one. It does
+// so once for each topic: only a user restarts the task after that error.
+func (d *deletedTopics) refuse(parts []connectors.TopicPartition) error {
+	for _, tp := range parts {
+		if uncommitted, ok := d.topics.LoadAndDelete(tp.Topic); ok {
+			return recreatedError(tp.Topic, uncommitted.(int64))
+		}
+	}
+	return nil
+}
+
+func recreatedError(topic string, uncommitted int64) error {
 	return advice.With(connectors.ConfigError("the topic %s was deleted and created again. Its offsets repeat, so "+
 		"the task would overwrite the deleted topic's output. Up to %d uncommitted records of the deleted topic were "+
 		"not written", topic, uncommitted), advice.LostPosition,
@@ -49,14 +76,23 @@ func (r *consumeLoop) refuseRecreated(topic string) error {
 			"Then restart the task."))
 }
 
-// topicExists reports whether the brokers confirm that a topic has this name. It bypasses the client's cache.
-func (r *consumeLoop) topicExists(topic string) bool {
+// topicExists asks the brokers whether a topic has this name. It bypasses the client's cache.
+func (r *consumeLoop) topicExists(topic string) (bool, error) {
 	ctx, cancel := context.WithTimeout(r.run.ReadContext(), r.FlushTimeout)
 	defer cancel()
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
 	response, err := request.RequestWith(ctx, r.member.client)
-	return err == nil && len(response.Topics) == 1 && response.Topics[0].ErrorCode == 0
+	if err != nil {
+		return false, err
+	}
+	if len(response.Topics) != 1 {
+		return false, errors.New("the response does not describe the topic")
+	}
+	if err = kerr.ErrorForCode(response.Topics[0].ErrorCode); errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // plannedUse reports whether the plugin uses plans, and returns the number of uncommitted records of a topic.
