@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -117,6 +118,35 @@ func TestOnlyTombstones(t *testing.T) {
 	}
 	a.produce(a.spread(5, "")...)
 	a.finish(w)
+}
+
+// TestRecreatedTopic replaces the topic while no worker runs, so that only the store knows the deleted topic.
+func TestRecreatedTopic(t *testing.T) {
+	tier.Proof(t)
+	for name, configure := range map[string]func(*archive, ...string) *archive{
+		"Confluent": (*archive).confluent, "Aiven": (*archive).aiven} {
+		t.Run(name, func(t *testing.T) {
+			a := configure(newArchive(t, "", 1).onSeaweedFS(), ageSetting, "300")
+			a.produce(a.spread(30, "")...)
+			a.finish(a.start(commitEvery...))
+			admin := kadm.NewClient(a.client)
+			_, err := admin.DeleteTopic(harness.Context(t), a.name)
+			must(t, err)
+			time.Sleep(4 * time.Second) // more than the tolerated difference of the clocks
+			harness.CreateTopic(t, a.kafka, a.name, 1)
+			deleted := a.want
+			a.client, a.want = a.producer(), nil
+			a.produce(a.spread(30, "")...)
+
+			w := a.start(commitEvery...)
+			w.WaitTrace(a.name, "RUNNING FAILED", "before the first record of "+a.name+"-0")
+			s3test.ExactlyOnce(t, a.objects(), "n", deleted)
+			a.config = harness.With(a.config, "topics.dir", "new",
+				"file.name.template", "new/{{key}}/{{topic}}-{{partition}}-{{start_offset}}")
+			a.want = append(a.want, deleted...)
+			a.finish(w)
+		})
+	}
 }
 
 // recordedObjects returns the objects of each step of a recording of Confluent's connector.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -182,13 +181,13 @@ func (w *modelWorker) Put(ctx context.Context, name string, body io.ReaderAt, si
 		apply: func() { w.model.store(name, string(content)) }})
 }
 
-func (w *modelWorker) Get(ctx context.Context, o store.Object, _, _ int64) (io.ReadCloser, error) {
+func (w *modelWorker) Modified(ctx context.Context, name string) (time.Time, error) {
 	var found bool
-	err := w.await(ctx, &request{name: "get " + o.Name, apply: func() { _, found = w.model.objects[o.Name] }})
+	err := w.await(ctx, &request{name: "head " + name, apply: func() { _, found = w.model.objects[name] }})
 	if err == nil && !found {
 		err = store.ErrNotFound
 	}
-	return io.NopCloser(strings.NewReader("")), err
+	return time.Now(), err
 }
 
 // memoryFile is a spill file on a disk with a limit.

@@ -42,7 +42,7 @@ type Options struct {
 type Store interface {
 	Put(ctx context.Context, name string, body io.ReaderAt, size int64) error
 	Tag(ctx context.Context, name string, tags []store.Tag) error
-	Get(ctx context.Context, o store.Object, offset, length int64) (io.ReadCloser, error)
+	Modified(ctx context.Context, name string) (time.Time, error)
 	Close()
 }
 

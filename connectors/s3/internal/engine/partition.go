@@ -30,6 +30,7 @@ type partition struct {
 	next    int64 // the offset after the last record
 	open    *rotation
 	rebuild *rebuild // nil unless a stored plan is being rebuilt
+	closing bool     // PreCommit has waited for the last uploads
 }
 
 // start looks for a stored plan when the partition's first record or position is known.
@@ -272,6 +273,7 @@ func (p *partition) cut(reason Reason) {
 		t.metrics.rotated(reason)
 	}
 	s := open.seal(t.options.Tags)
+	p.checkStart(open, s)
 	if p.rebuild != nil {
 		t.uploader.addRebuilt(p.queue, s)
 		return

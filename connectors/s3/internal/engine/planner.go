@@ -113,8 +113,11 @@ func (u *uploader) newBatch(q *queue) *batch {
 	if b.plan.Data, n = p.Encode(q.safe, u.planLimit); n == 0 {
 		n = 1
 		u.unplanned.Do(func() {
-			u.tc.Log().Warn("the broker's offset.metadata.max.bytes is too small for the plan of an upload; " +
-				"after a crash, records may be stored twice")
+			const reason = "the broker's offset.metadata.max.bytes is too small for the plan of an upload; " +
+				"after a crash, records may be stored twice"
+			u.tc.Log().Warn(reason)
+			u.waits.set(waitUnplanned, reason, advice.Advice{Cause: advice.Kafka, Cures: []advice.Cure{advice.Restart(
+				"Raise offset.metadata.max.bytes of the brokers to its default, 4096. Then restart the task.")}})
 		})
 	}
 	b.unplanned = slices.Clone(q.waiting[:n])

@@ -181,6 +181,7 @@ func TestPlanThatWouldNotFit(t *testing.T) {
 			r.start()
 			r.put("g0a g0a")
 			r.wantLog("offset.metadata.max.bytes")
+			r.wantWaiting("offset.metadata.max.bytes", "stored twice")
 			r.wantCommit(2)
 		})
 	})

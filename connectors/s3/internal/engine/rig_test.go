@@ -21,10 +21,12 @@ import (
 
 // memoryStore keeps objects in a map.
 type memoryStore struct {
-	mu      sync.Mutex
-	objects map[string]string
-	tags    map[string][]store.Tag
-	fault   func(ctx context.Context, operation, name string) error
+	mu        sync.Mutex
+	objects   map[string]string
+	written   map[string]time.Time
+	headFault error
+	tags      map[string][]store.Tag
+	fault     func(ctx context.Context, operation, name string) error
 }
 
 func (s *memoryStore) inject(f func(ctx context.Context, operation, name string) error) {
@@ -57,7 +59,7 @@ func (s *memoryStore) Put(ctx context.Context, name string, body io.ReaderAt, si
 	var readErr error
 	err := s.do(ctx, "put", name, func() {
 		_, readErr = io.Copy(&content, io.NewSectionReader(body, 0, size))
-		s.objects[name] = content.String()
+		s.objects[name], s.written[name] = content.String(), time.Now()
 	})
 	return cmp.Or(err, readErr)
 }
@@ -66,13 +68,20 @@ func (s *memoryStore) Tag(ctx context.Context, name string, tags []store.Tag) er
 	return s.do(ctx, "tag", name, func() { s.tags[name] = tags })
 }
 
-func (s *memoryStore) Get(ctx context.Context, o store.Object, _, _ int64) (io.ReadCloser, error) {
-	var found bool
-	err := s.do(ctx, "get", o.Name, func() { _, found = s.objects[o.Name] })
-	if err == nil && !found {
-		err = store.ErrNotFound
+// Modified is subject only to headFault, so that the faults of uploads need not expect it.
+func (s *memoryStore) Modified(_ context.Context, name string) (time.Time, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, found := s.objects[name]; s.headFault != nil || !found {
+		return time.Time{}, cmp.Or(s.headFault, store.ErrNotFound)
 	}
-	return io.NopCloser(strings.NewReader("")), err
+	return s.written[name], nil
+}
+
+func (s *memoryStore) failHeads(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.headFault = err
 }
 
 func (s *memoryStore) Close() {}
@@ -93,14 +102,16 @@ type rig struct {
 	options Options
 	prepare func(*connectortest.Context) // may be nil
 
-	tc   *connectortest.Context
-	task *task
-	next int64
+	tc       *connectortest.Context
+	task     *task
+	next     int64
+	produced time.Time // the timestamp of the next records, unless it is zero
 }
 
 func withRig(t *testing.T, f func(r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &rig{t: t, store: &memoryStore{objects: map[string]string{}, tags: map[string][]store.Tag{}}}
+		r := &rig{t: t, store: &memoryStore{objects: map[string]string{}, written: map[string]time.Time{},
+			tags: map[string][]store.Tag{}}}
 		defer r.stop()
 		f(r)
 	})
@@ -150,6 +161,7 @@ func (r *rig) try(keys, value string) error {
 		if key != "-" {
 			batch = append(batch, record(part0(), offset, key))
 			batch[len(batch)-1].Value = data.OfString(value)
+			batch[len(batch)-1].Timestamp = max(r.produced.UnixMilli(), 0)
 		}
 		offset++
 	}

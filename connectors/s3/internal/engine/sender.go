@@ -31,6 +31,9 @@ type sender struct {
 
 // send uploads an object's files and tags. It returns during an outage only if ctx ends.
 func (s *sender) send(ctx context.Context, o *object) error {
+	if err := o.batch.queue.start.Load().verify(ctx, s); err != nil {
+		return err
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.partial {
@@ -61,18 +64,20 @@ func (s *sender) send(ctx context.Context, o *object) error {
 
 // exists reports whether the store has an object. A role that may only write gets false.
 func (s *sender) exists(ctx context.Context, name string) (bool, error) {
-	err := s.persist(ctx, func() error {
-		body, err := s.options.Store.Get(ctx, store.Object{Name: name}, 0, 1)
-		if err == nil {
-			body.Close()
-		}
-		return err
-	})
+	_, err := s.modified(ctx, name)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, store.ErrNotFound) {
 		s.tc.Log().Warn("Kafka has deleted the first records of an unfinished upload; if the object exists, it is "+
 			"replaced by one without them", "object", name, "err", err)
 	}
 	return err == nil, ctx.Err()
+}
+
+func (s *sender) modified(ctx context.Context, name string) (modified time.Time, err error) {
+	err = s.persist(ctx, func() (err error) {
+		modified, err = s.options.Store.Modified(ctx, name)
+		return err
+	})
+	return modified, err
 }
 
 func (s *sender) sendFile(ctx context.Context, f File, p *part, b *batch) error {

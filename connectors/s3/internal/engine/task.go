@@ -196,9 +196,11 @@ func (t *task) PreCommit(
 		if cuts && p.rebuild == nil {
 			p.cut(byCommit)
 		}
-		if cuts || connectors.Closing(t.tc, tp) {
+		closing := connectors.Closing(t.tc, tp)
+		if (cuts || closing) && !p.closing { // the worker can ask again, and its time limit covers both calls
 			awaited = append(awaited, p.queue)
 		}
+		p.closing = closing
 	}
 	t.uploader.flush(ctx, awaited, commitWait)
 	safe := make(map[connectors.TopicPartition]int64, len(offsets))

@@ -95,6 +95,25 @@ func TestUploadsRunConcurrentlyAndEndBeforeARevocation(t *testing.T) {
 	})
 }
 
+// The worker calls PreCommit twice before it closes a partition with open records.
+func TestRevocationWaitsOnceForSlowUploads(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.store.inject(func(ctx context.Context, _, _ string) error {
+			<-ctx.Done()
+			return ctx.Err()
+		})
+		r.options.FlushSize = 2
+		r.start()
+		r.put("g0a g0a g0a")
+		r.tc.SetClosing(part0())
+		begun := time.Now()
+		r.wantCommit(0)
+		if r.wantCommit(0); time.Since(begun) != commitWait {
+			t.Errorf("the revocation took %s", time.Since(begun))
+		}
+	})
+}
+
 func TestTags(t *testing.T) {
 	for _, ignore := range []bool{false, true} {
 		withRig(t, func(r *rig) {

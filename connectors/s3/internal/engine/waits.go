@@ -17,6 +17,7 @@ const (
 	waitRebuild
 	waitRewind
 	waitRecords
+	waitUnplanned
 	waitKinds
 )
 

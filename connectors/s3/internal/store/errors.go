@@ -17,7 +17,7 @@ import (
 	"github.com/troupeio/troupe/internal/redact"
 )
 
-// The errors of [Client.Get] that concern one object.
+// The errors of [Client.Get] and [Client.Modified] that concern one object.
 var (
 	ErrNotFound = errors.New("the object does not exist")
 	ErrChanged  = errors.New("the object was replaced")
@@ -33,6 +33,7 @@ var (
 	headBucket     = operation{"HeadBucket", "s3:ListBucket"}
 	listObjects    = operation{"ListObjectsV2", "s3:ListBucket"}
 	getObject      = operation{"GetObject", "s3:GetObject"}
+	headObject     = operation{"HeadObject", "s3:GetObject"}
 	putObject      = operation{"PutObject", "s3:PutObject"}
 	createUpload   = operation{"CreateMultipartUpload", "s3:PutObject"}
 	uploadPart     = operation{"UploadPart", "s3:PutObject"}
@@ -146,7 +147,7 @@ func (c *Client) classify(op operation, err error) error {
 	case r.temporary():
 		return outage(advice.Unreachable, "Check the store's health. The task continues when the store recovers.",
 			"%s failed (%s)", subject, r)
-	case op == getObject && r.code == "NoSuchKey":
+	case op == getObject && r.code == "NoSuchKey", op == headObject && r.status == http.StatusNotFound:
 		return ErrNotFound
 	case op == getObject && r.status == http.StatusPreconditionFailed:
 		return ErrChanged

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -68,6 +69,27 @@ func listedName(out *s3.ListObjectsV2Output, name *string) string {
 		}
 	}
 	return aws.ToString(name)
+}
+
+// Modified returns the time at which an object was written. Unlike Get, it also works for an archived object.
+func (c *Client) Modified(ctx context.Context, name string) (modified time.Time, err error) {
+	head := func() error {
+		out, err := c.api.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &c.config.Bucket, Key: &name,
+			SSECustomerAlgorithm: c.keyAlgorithm, SSECustomerKey: c.key, SSECustomerKeyMD5: c.keyDigest})
+		if err == nil {
+			modified = aws.ToTime(out.LastModified)
+		}
+		return err
+	}
+	err = c.do(ctx, headObject, func() error {
+		err := head()
+		if responseOf(err).status == http.StatusBadRequest { // without a body, this is how expired credentials look
+			c.credentials.Invalidate()
+			return head()
+		}
+		return err
+	})
+	return modified, err
 }
 
 // Get reads length bytes of an object from offset, or up to its end if length is negative. If o has an ETag and the

@@ -107,6 +107,7 @@ func TestSeaweedFS(t *testing.T) {
 	b := s3test.NewBucket(t)
 	c, ctx, large := open(t, b.URL, "s3.bucket.name", b.Name), t.Context(), twoParts()
 	c.config.SendDigest = true
+	begun := time.Now().Truncate(time.Second)
 	must(t, c.CheckBucket(ctx))
 	must(t, put(ctx, c, "d/t+0+1 é", large))
 	must(t, put(ctx, c, "d/sub/empty", nil))
@@ -134,6 +135,12 @@ func TestSeaweedFS(t *testing.T) {
 	}
 	if _, err := c.Get(ctx, Object{Name: "none"}, 0, -1); !errors.Is(err, ErrNotFound) {
 		t.Errorf("a missing object: %v", err)
+	}
+	if modified, err := c.Modified(ctx, listed[0].Name); err != nil || modified.Before(begun) {
+		t.Errorf("the object was written at %s (%v)", modified, err)
+	}
+	if _, err := c.Modified(ctx, "none"); !errors.Is(err, ErrNotFound) {
+		t.Errorf("the time of a missing object: %v", err)
 	}
 	for want, err := range map[advice.Cause]error{
 		advice.NotFound: open(t, b.URL, "s3.bucket.name", b.Name+"-x").CheckBucket(ctx),
