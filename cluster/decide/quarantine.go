@@ -32,9 +32,7 @@ const (
 )
 
 // blame notes the deaths of this round in the entries of the units that are suspected.
-// Only what was started while this node lived counts: a node that is alone and is
-// started again, or nodes that lose their power together, have nobody to say that it
-// was a unit that did it, and nobody to be protected.
+// A death counts if this process was running when the unit started, or if the dead node reports it after its restart.
 func (ev *evidence) blame() {
 	dead := make(map[string][]assign.Unit) // by member id
 	self, _ := ev.in.Group.Peer(ev.in.Group.Member)
@@ -46,14 +44,24 @@ func (ev *evidence) blame() {
 		if d := ev.in.Drains[e.Node].Drain; d != "" && d == group.BootOf(e.Member) || ev.in.QuarantineWindow <= 0 {
 			continue // it had said that it was leaving
 		}
-		if e.At < self.Since || ev.members.lingers[e.Member] {
-			continue // this node has not seen it die: it may have been away with it, or it lives
+		if e.At < self.Since && !ev.isReported(e) || ev.members.lingers[e.Member] {
+			continue // both nodes may have lost their power, or the node is still alive
 		}
 		dead[e.Member] = append(dead[e.Member], u)
 	}
 	for _, member := range slices.Sorted(maps.Keys(dead)) {
 		ev.charge(member, dead[member])
 	}
+}
+
+// isReported reports whether the node of an entry has restarted and reports that the entry's process died while its
+// machine kept running. That is the only evidence when tasks crash all nodes at once. The time of such a death is
+// unknown, so diedAt uses the start of the new process, which never makes a unit's run look shorter than it was.
+// A single worker is exempt: it has no other node to protect, or to try a suspect on.
+func (ev *evidence) isReported(e assign.Entry) bool {
+	return len(ev.members.byNode) > 1 && slices.ContainsFunc(ev.members.byNode[e.Node].Lives, func(l group.Life) bool {
+		return l.Boot == group.BootOf(e.Member) && l.End != group.Ended && l.End != group.Rebooted
+	})
 }
 
 // charge notes the death of a member in the entries of those of its units that are
@@ -240,16 +248,17 @@ func (r *round) mayStart(u assign.Unit, node string) (string, bool) {
 	if r.watching == nil {
 		r.watching = make(map[string]bool)
 		for _, o := range r.log {
-			if r.evidence.onTrial(o, r.in.Now) {
+			if _, alive := r.members.live[o.Member]; alive && r.evidence.onTrial(o, r.in.Now) {
 				r.watching[o.Node] = true
-				r.out.Next = min(r.out.Next, time.UnixMilli(o.At).Add(trial(o.Deaths)).Sub(r.in.Now)+time.Millisecond)
+				r.awaitTrial(o)
 			}
 		}
 	}
-	if r.watching[node] {
-		if other := r.freeNode(u); other != "" {
-			node = other
-		} else if r.evidence.doubt(e.Deaths) > 0 {
+	if avoid := repeatedNode(e); r.watching[node] || node == avoid {
+		others := slices.DeleteFunc(r.trialNodes(u), func(id string) bool { return id == avoid })
+		if free := slices.IndexFunc(others, func(id string) bool { return !r.watching[id] }); free >= 0 {
+			node = others[free]
+		} else if r.evidence.doubt(e.Deaths) > 0 && (r.watching[node] || len(others) > 0) {
 			return node, false
 		}
 	}
@@ -258,30 +267,43 @@ func (r *round) mayStart(u assign.Unit, node string) (string, bool) {
 	return node, true
 }
 
-// freeNode returns the node with the least work of those that may run a unit and have
-// nothing on trial; "" if there is none. A node with a limit is left to the placement.
-func (r *round) freeNode(u assign.Unit) (best string) {
+// awaitTrial schedules a round for the end of an entry's trial.
+func (r *round) awaitTrial(e assign.Entry) {
+	r.out.Next = min(r.out.Next, time.UnixMilli(e.At).Add(trial(e.Deaths)).Sub(r.in.Now)+time.Millisecond)
+}
+
+// repeatedNode returns the node that a unit's next trial should avoid, or "". After two deaths that is the node of the
+// last one: proof takes two different nodes, or one more death. A live move keeps its target, because the placement
+// would otherwise repeat it.
+func repeatedNode(e assign.Entry) string {
+	if suspect := short(e.Deaths); len(suspect) >= maxDeathNodes && e.State != assign.Revoking {
+		return suspect[len(suspect)-1].Node
+	}
+	return ""
+}
+
+// trialNodes returns the nodes that may run a unit on trial, the least loaded first. Nodes with a limit are left to
+// the placement.
+func (r *round) trialNodes(u assign.Unit) (nodes []string) {
 	config := r.in.Configs.Config(u.Connector)
 	require, avoid, err := placement.ParseRules(config["placement.require"], config["placement.avoid"])
 	if err != nil {
-		return ""
+		return nil
 	}
 	require = append(require, r.jars.needed(u.Connector)...)
 	units := make(map[string]int) // by member id
 	for _, e := range r.log {
 		units[e.Member]++
 	}
-	for _, id := range slices.Sorted(maps.Keys(r.members.byNode)) {
-		p := r.members.byNode[id]
-		if r.watching[id] || r.members.draining(p) || p.Limit > 0 ||
-			!placement.Allows(r.jars.labels(p), require, avoid) || r.members.unproven(p) > 0 {
-			continue
-		}
-		if best == "" || units[p.Member] < units[r.members.byNode[best].Member] {
-			best = id
+	for id, p := range r.members.byNode {
+		if !r.members.draining(p) && p.Limit <= 0 && placement.Allows(r.jars.labels(p), require, avoid) &&
+			r.members.unproven(p) == 0 {
+			nodes = append(nodes, id)
 		}
 	}
-	return best
+	load := func(id string) int { return units[r.members.byNode[id].Member] }
+	slices.SortFunc(nodes, func(a, b string) int { return cmp.Or(cmp.Compare(load(a), load(b)), cmp.Compare(a, b)) })
+	return nodes
 }
 
 // hold keeps a unit that may not start yet, and says for what it waits.

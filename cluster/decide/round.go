@@ -181,12 +181,16 @@ func (r *round) place() {
 		}
 	}
 	for _, m := range plan.Moves {
-		if e := r.log[m.Unit]; e.State == assign.Assigned {
-			if _, alive := r.members.live[e.Member]; alive {
-				r.revoke(m.Unit, e, m.To, m.Reason)
-				delete(outdated, m.Unit)
-			}
+		e := r.log[m.Unit]
+		if _, alive := r.members.live[e.Member]; !alive || e.State != assign.Assigned {
+			continue
 		}
+		if (m.Cause == placement.Load || m.Cause == placement.Spread) && r.evidence.onTrial(e, r.in.Now) {
+			r.awaitTrial(e) // its node was chosen for the trial, and balance can wait
+			continue
+		}
+		r.revoke(m.Unit, e, m.To, m.Reason)
+		delete(outdated, m.Unit)
 	}
 	for _, u := range plan.Drop {
 		delete(outdated, u)

@@ -142,8 +142,8 @@ func TestClusterKiller(t *testing.T) {
 	}
 }
 
-// TestClusterKillers has three killers at once. Each may take two nodes, so that somebody
-// starts what is dead again until all three are quarantined.
+// TestClusterKillers starts three killers on three nodes, so that all nodes die at once and no leader survives.
+// The test restarts dead nodes, as a service manager does, until all three killers are quarantined.
 func TestClusterKillers(t *testing.T) {
 	tier.Proof(t)
 	c := harness.StartCluster(t, 3, "failover.quarantine.window.ms", "60000")
