@@ -189,3 +189,26 @@ func TestTrialOnAnotherNode(t *testing.T) {
 		t.Errorf("the drain does not move it: %+v", s.log[u])
 	}
 }
+
+// TestRestartAfterCrashReport checks that a restart over REST lifts a quarantine for good, although the node still
+// reports the crash that caused it.
+func TestRestartAfterCrashReport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, u := newScene(t, "a", "b", "c"), taskUnit("killer", 0)
+		s.now = time.Now()
+		s.drains["a"] = assign.NodeRecord{Drain: assign.DrainNode} // the leader survives
+		s.connector("killer", 1)
+		s.look()
+		s.now = s.now.Add(time.Second)
+		s.restart(group.Crashed, s.log[u].Node)
+		s.peers[len(s.peers)-1].Lives[0].Task = u.String()
+		if s.look(); s.state(u) != assign.Quarantined {
+			t.Fatalf("before the restart: %+v", s.log[u])
+		}
+		delete(s.log, u) // the coordinator removes the record on a restart
+		s.balance()
+		if e := s.log[u]; e.State != assign.Assigned || len(e.Deaths) > 0 {
+			t.Errorf("after the restart: %+v", e)
+		}
+	})
+}

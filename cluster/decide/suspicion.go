@@ -251,13 +251,16 @@ func (ev *evidence) testimony() {
 		}
 	}
 	maps.DeleteFunc(ev.memory.lives, func(_ string, l life) bool { return ev.in.Now.Sub(l.heard) > keptDeaths })
-	maps.DeleteFunc(ev.memory.victims,
-		func(_ victim, d assign.Death) bool { return ev.in.Now.Sub(time.UnixMilli(d.At)) > keptDeaths })
+	maps.DeleteFunc(ev.memory.victims, func(v victim, d assign.Death) bool {
+		_, listed := ev.log[v.unit] // a restart over REST removes the entry, and with it all earlier deaths
+		return !listed || ev.in.Now.Sub(time.UnixMilli(d.At)) > keptDeaths
+	})
 	for v, d := range ev.memory.victims { // what a report names counts though others were suspected
-		e, ok := ev.log[v.unit]
+		e := ev.log[v.unit]
 		_, it := ev.memory.lives[v.boot].names(v.unit)
 		_, configured := ev.configured(v.unit)
-		if ok && it && configured.UnixMilli() < d.At && !slices.ContainsFunc(e.Deaths, func(d assign.Death) bool { return d.Boot == v.boot }) {
+		noted := slices.ContainsFunc(e.Deaths, func(d assign.Death) bool { return d.Boot == v.boot })
+		if it && configured.UnixMilli() < d.At && !noted {
 			e.Deaths = append(slices.Clone(e.Deaths), d)
 			ev.log[v.unit] = e
 		}
