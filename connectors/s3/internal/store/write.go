@@ -46,7 +46,7 @@ func (c *Client) putWhole(ctx context.Context, name string, body *guardedBody) e
 	return c.upload(ctx, putObject, body, 0, body.size, func(digest *string) error {
 		out, err := c.api.PutObject(ctx, &s3.PutObjectInput{
 			Bucket: &c.config.Bucket, Key: &name,
-			Body: io.NewSectionReader(body, 0, body.size), ContentLength: &body.size, ContentMD5: digest,
+			Body: body.section(0, body.size), ContentLength: &body.size, ContentMD5: digest,
 			ACL:                  types.ObjectCannedACL(c.config.ACL),
 			ServerSideEncryption: types.ServerSideEncryption(c.config.Encryption),
 			SSEKMSKeyId:          optional(c.config.KMSKey),
@@ -91,7 +91,7 @@ func (c *Client) putParts(ctx context.Context, name string, body *guardedBody, p
 		err := c.upload(ctx, uploadPart, body, offset, length, func(digest *string) error {
 			out, err := c.api.UploadPart(ctx, &s3.UploadPartInput{
 				Bucket: &c.config.Bucket, Key: &name, UploadId: id, PartNumber: part.PartNumber,
-				Body: io.NewSectionReader(body, offset, length), ContentLength: &length, ContentMD5: digest,
+				Body: body.section(offset, length), ContentLength: &length, ContentMD5: digest,
 				SSECustomerAlgorithm: c.keyAlgorithm, SSECustomerKey: c.key, SSECustomerKeyMD5: c.keyDigest,
 			})
 			if err != nil {
@@ -129,7 +129,7 @@ func (c *Client) abort(ctx context.Context, name string, id *string) {
 
 // upload sends a range of body with a request that takes the value of Content-MD5, or nil. Once the store has asked
 // for that header, as buckets with Object Lock do, every upload has it.
-func (c *Client) upload(ctx context.Context, op operation, body io.ReaderAt, offset, length int64,
+func (c *Client) upload(ctx context.Context, op operation, body *guardedBody, offset, length int64,
 	request func(digest *string) error) error {
 	return c.do(ctx, op, func() error {
 		if !c.config.SendDigest && !c.digestRequired.Load() {
@@ -139,7 +139,7 @@ func (c *Client) upload(ctx context.Context, op operation, body io.ReaderAt, off
 			c.digestRequired.Store(true)
 		}
 		sum := md5.New()
-		if _, err := io.Copy(sum, io.NewSectionReader(body, offset, length)); err != nil {
+		if _, err := io.Copy(sum, body.section(offset, length)); err != nil {
 			return err
 		}
 		return request(new(base64.StdEncoding.EncodeToString(sum.Sum(nil))))

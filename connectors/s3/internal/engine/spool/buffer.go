@@ -116,15 +116,23 @@ func (b *Buffer) ReadAt(p []byte, at int64) (n int, err error) {
 		}
 		at += int64(n)
 	}
-	i := sort.Search(len(b.chunks), func(i int) bool { return b.chunks[i].start+int64(len(b.chunks[i].bytes)) > at })
-	for ; n < len(p) && i < len(b.chunks); i++ {
-		copied := copy(p[n:], b.chunks[i].bytes[at-b.chunks[i].start:])
+	for n < len(p) {
+		copied := copy(p[n:], b.view(at))
+		if copied == 0 {
+			return n, io.EOF
+		}
 		n, at = n+copied, at+int64(copied)
 	}
-	if n < len(p) {
-		return n, io.EOF
-	}
 	return n, nil
+}
+
+// view returns the bytes from a position to the end of their chunk, or nil if the position is not in memory.
+func (b *Buffer) view(at int64) []byte {
+	if at < b.spilled || at >= b.size {
+		return nil
+	}
+	c := b.chunks[sort.Search(len(b.chunks), func(i int) bool { return b.chunks[i].start > at })-1]
+	return c.bytes[at-c.start:]
 }
 
 // Reset empties the buffer, and frees its memory and its pages.

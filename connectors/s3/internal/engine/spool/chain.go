@@ -27,9 +27,25 @@ func (c *Chain) Add(b *Buffer, from, size int64) {
 // Size returns the length of the sequence.
 func (c *Chain) Size() int64 { return c.size }
 
+// find returns the index of the link that holds a position, or the number of links.
+func (c *Chain) find(at int64) int {
+	return sort.Search(len(c.links), func(i int) bool { return c.links[i].end > at })
+}
+
+// View returns some of the bytes from a position on without a copy, or nil if the position is not in memory. The
+// caller must not change them.
+func (c *Chain) View(at int64) []byte {
+	if at >= c.size {
+		return nil
+	}
+	l := c.links[c.find(at)]
+	view := l.buffer.view(l.from + at - l.start)
+	return view[:min(int64(len(view)), l.end-at)]
+}
+
 // ReadAt implements [io.ReaderAt].
 func (c *Chain) ReadAt(p []byte, at int64) (n int, err error) {
-	for i := sort.Search(len(c.links), func(i int) bool { return c.links[i].end > at }); n < len(p); i++ {
+	for i := c.find(at); n < len(p); i++ {
 		if i == len(c.links) {
 			return n, io.EOF
 		}

@@ -22,7 +22,11 @@ func TestChainReadsEveryRange(t *testing.T) {
 	c.Add(&digits, 1, 3)
 	c.Add(&letters, 0, 1)
 	const want = "bcde123a"
+	views := []string{"", "", "de", "e", "123", "23", "3", "", ""} // spilled bytes have none
 	for at := range len(want) + 1 {
+		if view := c.View(int64(at)); string(view) != views[at] {
+			t.Errorf("the view at %d is %q, want %q", at, view, views[at])
+		}
 		for size := range len(want) + 2 {
 			got := make([]byte, size)
 			n, err := c.ReadAt(got, int64(at))
