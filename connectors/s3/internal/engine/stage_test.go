@@ -44,7 +44,7 @@ func TestFramedFileEqualsTheWrittenFile(t *testing.T) {
 			}
 			got, err := io.ReadAll(io.NewSectionReader(&staged.file, 0, staged.file.Size()))
 			if err != nil || !bytes.Equal(got, want.Bytes()) {
-				t.Errorf("the framed file of %d bytes differs from the written file of %d: %v", len(got), want.Len(), err)
+				t.Errorf("the framed file (%d bytes) is not the written file (%d): %v", len(got), want.Len(), err)
 			}
 		})
 	}
