@@ -24,7 +24,6 @@ type assignments struct {
 	member      string                                           // the id under which the task commits
 	uncommitted int64                                            // the sum over all partitions
 	skipped     bool                                             // a partition was skipped at least once
-	usesPlans   bool                                             // the plugin has asked for a stored plan
 }
 
 // assignedPartition is the shared state of one partition, guarded by assignments.mu. It outlives the assignment

@@ -136,9 +136,6 @@ func (r *putLoop) atBarrier(b *barrier) error {
 	task := r.parts.Load().Task
 	switch b.kind {
 	case assigned:
-		if err := r.deleted.refuse(b.parts); err != nil {
-			return err
-		}
 		for i, tp := range b.parts {
 			r.close([]connectors.TopicPartition{tp})
 			r.open[tp] = &openPartition{assignment: b.assignments[i]}

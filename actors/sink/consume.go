@@ -64,6 +64,7 @@ func (r *consumeLoop) loop(parts *Parts) error {
 			r.member.client.AllowRebalance()
 			return nil
 		}
+		r.Positions.topics.observe(fs)
 		err := r.fetchErrors(fs)
 		if err == nil {
 			err = r.forward(parts, fs)

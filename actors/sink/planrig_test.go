@@ -80,12 +80,11 @@ func (r *planRig) committed() kadm.Offset {
 
 // planner is a sink task that the test drives. It commits the offset safe, unless that is negative.
 type planner struct {
-	rig     *planRig
-	onPut   func(p *planner, records []data.Record)
-	stop    func()
-	final   bool // the task ends for good when it stops
-	mayFail bool
-	states  *tasktest.States
+	rig    *planRig
+	onPut  func(p *planner, records []data.Record)
+	stop   func()
+	final  bool // the task ends for good when it stops
+	states *tasktest.States
 
 	tc                       atomic.Pointer[connectors.SinkTaskContext]
 	safe                     atomic.Int64
@@ -187,9 +186,7 @@ func (r *planRig) start(p *planner, instance string, edit func(*sink.Spec, *sink
 	pid := sys.Root.Spawn(sink.Props(spec, false))
 	p.stop = sync.OnceFunc(func() {
 		sys.Root.Send(pid, task.Stop{Final: p.final})
-		tasktest.Eventually(r.t, "the stop", func() bool {
-			return states.Last() == "UNASSIGNED" || states.Last() == "FAILED" && p.mayFail
-		})
+		tasktest.Eventually(r.t, "the stop", func() bool { return states.Last() == "UNASSIGNED" })
 	})
 	r.t.Cleanup(p.stop)
 	return p

@@ -58,7 +58,6 @@ func (c sinkContext) StoredPlan(tp connectors.TopicPartition) (connectors.Plan, 
 	s := c.r.assigned
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.usesPlans = true
 	p := s.open[tp]
 	if p == nil {
 		return connectors.Plan{}, false
@@ -130,7 +129,9 @@ func (c *planCommit) add(plans map[connectors.TopicPartition]connectors.Plan) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for tp, plan := range plans {
-		switch p := s.owned(tp); {
+		switch p, replaced := s.owned(tp), c.Positions.topics.refusePlan(tp.Topic, c.ID.Task, c.run); {
+		case replaced != nil:
+			c.fail(tp, replaced)
 		case p == nil:
 			c.takenOver(tp, 0)
 		case len(plan.Data) > connectors.MaxPlanBytes:

@@ -49,6 +49,8 @@ func (l position) witnesses(offset int64, metadata string) bool {
 // the connector's configuration is unchanged, so it also serves the tasks that start after the node has regained its
 // lease. It is safe for concurrent use.
 type Positions struct {
+	topics topicIDs
+
 	mu     sync.Mutex
 	m      map[connectors.TopicPartition]position
 	owners map[connectors.TopicPartition]*member // members that consider the partition still assigned

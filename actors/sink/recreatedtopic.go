@@ -1,14 +1,13 @@
 package sink
 
 import (
-	"context"
-	"errors"
+	"slices"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
 )
@@ -26,83 +25,69 @@ const (
 func (r *consumeLoop) recreated(topic string) bool {
 	if r.goneSince.IsZero() {
 		r.goneSince = time.Now()
-		r.Log.Warn("a topic is not the one that the task began to read: it was deleted, and perhaps made again. The task is restarted to read the new one, unless the topic comes back", "topic", topic)
+		r.Log.Warn("a topic is not the one that the task began to read: it was deleted, and perhaps made again. The task is restarted to read the new one, unless the topic comes back",
+			"topic", topic, "uncommitted", r.assigned.uncommittedIn(topic))
 	}
 	return time.Since(r.goneSince) < recreatedWait
 }
 
-// refuseRecreated returns an error if a topic was replaced and the plugin uses plans. Such a plugin names its output
-// after offsets, so the new topic would overwrite the output of the deleted one.
-func (r *consumeLoop) refuseRecreated(topic string) error {
-	usesPlans, uncommitted := r.assigned.plannedUse(topic)
-	if !usesPlans {
-		return nil
-	}
-	exists, err := r.topicExists(topic)
-	if exists {
-		return recreatedError(topic, uncommitted)
-	}
-	if err == nil {
-		r.deleted.topics.Store(topic, uncommitted)
-	}
-	if uncommitted > 0 {
-		r.Log.Warn("records of a deleted topic were read but not committed, and may be missing from the target",
-			"topic", topic, "records", uncommitted)
-	}
-	return nil
-}
-
-// deletedTopics has the topics that were deleted while a plugin with plans read them. It is safe for concurrent use.
-type deletedTopics struct {
-	topics sync.Map // from the name to the number of uncommitted records
-}
-
-// refuse returns an error if one of the partitions belongs to a topic that replaces a deleted one. It does
-// so once for each topic: only a user restarts the task after that error.
-func (d *deletedTopics) refuse(parts []connectors.TopicPartition) error {
-	for _, tp := range parts {
-		if uncommitted, ok := d.topics.LoadAndDelete(tp.Topic); ok {
-			return recreatedError(tp.Topic, uncommitted.(int64))
-		}
-	}
-	return nil
-}
-
-func recreatedError(topic string, uncommitted int64) error {
-	return advice.With(connectors.ConfigError("the topic %s was deleted and created again. Its offsets repeat, so "+
-		"the task would overwrite the deleted topic's output. Up to %d uncommitted records of the deleted topic were "+
-		"not written", topic, uncommitted), advice.LostPosition,
-		advice.Restart("Move the deleted topic's output, or give the connector another directory or prefix. "+
-			"Then restart the task."))
-}
-
-// topicExists asks the brokers whether a topic has this name. It bypasses the client's cache.
-func (r *consumeLoop) topicExists(topic string) (bool, error) {
-	ctx, cancel := context.WithTimeout(r.run.ReadContext(), r.FlushTimeout)
-	defer cancel()
-	request := kmsg.NewPtrMetadataRequest()
-	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
-	response, err := request.RequestWith(ctx, r.member.client)
-	if err != nil {
-		return false, err
-	}
-	if len(response.Topics) != 1 {
-		return false, errors.New("the response does not describe the topic")
-	}
-	if err = kerr.ErrorForCode(response.Topics[0].ErrorCode); errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return false, nil
-	}
-	return err == nil, err
-}
-
-// plannedUse reports whether the plugin uses plans, and returns the number of uncommitted records of a topic.
-func (s *assignments) plannedUse(topic string) (usesPlans bool, uncommitted int64) {
+// uncommittedIn returns the number of a topic's records that were read but not committed.
+func (s *assignments) uncommittedIn(topic string) (records int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for tp, p := range s.partitions {
 		if tp.Topic == topic {
-			uncommitted += p.consumed.count()
+			records += p.consumed.count()
 		}
 	}
-	return s.usesPlans, uncommitted
+	return records
+}
+
+// topicIDs notices that a topic was deleted and created again. It is safe for concurrent use.
+type topicIDs struct {
+	mu  sync.Mutex
+	ids map[string][16]byte
+	// replaced has the topics whose id has changed, and for each the runs that were refused, by task number.
+	replaced map[string]map[int]*task.Run
+}
+
+// observe records the ids in a poll. An error carries the id that the client knows, which may be outdated.
+func (t *topicIDs) observe(fetches kgo.Fetches) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ids == nil {
+		t.ids, t.replaced = make(map[string][16]byte), make(map[string]map[int]*task.Run)
+	}
+	hasRecords := func(p kgo.FetchPartition) bool { return len(p.Records) > 0 }
+	for _, fetch := range fetches {
+		for _, topic := range fetch.Topics {
+			switch id, known := t.ids[topic.Topic]; {
+			case topic.TopicID == id || topic.TopicID == [16]byte{}:
+			case !known:
+				t.ids[topic.Topic] = topic.TopicID
+			case slices.ContainsFunc(topic.Partitions, hasRecords):
+				t.ids[topic.Topic], t.replaced[topic.Topic] = topic.TopicID, make(map[int]*task.Run)
+			}
+		}
+	}
+}
+
+// refusePlan returns an error if a topic was replaced. A plugin with plans names its output after offsets, so the new
+// topic would overwrite the output of the deleted one. Only a user restarts a task after this error, and that restart
+// accepts the new topic for all tasks.
+func (t *topicIDs) refusePlan(topic string, number int, run *task.Run) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	refused := t.replaced[topic]
+	if earlier := refused[number]; refused == nil || earlier != nil && earlier != run {
+		delete(t.replaced, topic)
+		return nil
+	}
+	if run.ReadContext().Err() == nil { // a task that is stopping would not show the error
+		refused[number] = run
+	}
+	return advice.With(connectors.ConfigError("the topic %s was deleted and created again. Its offsets repeat, so "+
+		"the task would overwrite the deleted topic's output, which may also lack that topic's last records", topic),
+		advice.LostPosition, advice.Restart("Move the deleted topic's output if it is still there, or give the "+
+			"connector another directory or prefix. Then restart the task."))
 }

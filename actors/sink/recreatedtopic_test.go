@@ -1,43 +1,89 @@
 package sink_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupeio/troupe/actors/sink"
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
 	"github.com/troupeio/troupe/internal/testrig/tasktest"
 )
 
-// A sink with plans names its output after offsets, so it must not continue with a topic whose offsets begin again.
-func TestRecreatedTopicFailsTaskWithPlans(t *testing.T) {
-	t.Parallel()
-	for _, late := range []bool{false, true} {
-		t.Run(fmt.Sprint("after a restart=", late), func(t *testing.T) {
-			t.Parallel()
-			r := planRigOn(t, []string{kafkatest.Shared(t).Addr()})
-			// By default the client hides the deletion for 20 s, and a fetch session hides that the id is unknown.
-			r.opts = []kgo.Opt{kgo.KeepRetryableFetchErrors(), kgo.DisableFetchSessions()}
-			p := r.start(&planner{mayFail: true}, "", nil)
-			p.awaitPosition(20)
-			p.wantStored(0, "")
-			p.mustCommit(5, "a")
-			if _, err := r.admin.DeleteTopic(t.Context(), r.tp.Topic); err != nil {
-				t.Fatal(err)
-			}
-			if first := p.context(); late {
-				tasktest.Eventually(t, "the restart", func() bool { return p.context() != first })
-			}
-			tasktest.Eventually(t, "the new topic", func() bool {
-				_, err := r.admin.CreateTopic(t.Context(), 1, 1, nil, r.tp.Topic)
-				return err == nil
-			})
-			tasktest.Eventually(t, "the failure", func() bool { return p.states.Last() == "FAILED" })
-			if got := p.states.Text(); !strings.Contains(got, "created again") || !strings.Contains(got, " 15 ") {
-				t.Errorf("the task failed with %s", got)
-			}
-		})
+// recreate replaces the topic by one with three records.
+func (r *planRig) recreate(meanwhile func()) {
+	if _, err := r.admin.DeleteTopic(r.t.Context(), r.tp.Topic); err != nil {
+		r.t.Fatal(err)
 	}
+	meanwhile()
+	tasktest.Eventually(r.t, "the new topic", func() bool {
+		_, err := r.admin.CreateTopic(r.t.Context(), 1, 1, nil, r.tp.Topic)
+		return err == nil
+	})
+	cl, err := kgo.NewClient(kgo.SeedBrokers(r.addrs...), kgo.DefaultProduceTopic(r.tp.Topic))
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	defer cl.Close()
+	records := []*kgo.Record{kgo.StringRecord("0"), kgo.StringRecord("1"), kgo.StringRecord("2")}
+	if err := cl.ProduceSync(r.t.Context(), records...).FirstErr(); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (p *planner) wantRecreated() {
+	p.rig.t.Helper()
+	p.awaitPosition(3)
+	for range 2 {
+		err := p.commit(0, "b")
+		if connectors.ClassOf(err) != connectors.Configuration || !strings.Contains(err.Error(), "created again") {
+			p.rig.t.Fatalf("the plan's result is %v", err)
+		}
+	}
+}
+
+// A sink with plans names its output after offsets, so it must not continue with a topic whose offsets begin again.
+func TestRecreatedTopicRefusesPlans(t *testing.T) {
+	t.Parallel()
+	begin := func(t *testing.T, opts ...kgo.Opt) (r *planRig, first *planner, start func(number int) *planner) {
+		t.Parallel()
+		r = planRigOn(t, []string{kafkatest.Shared(t).Addr()})
+		r.opts = opts
+		positions := &sink.Positions{}
+		start = func(number int) *planner {
+			return r.start(&planner{}, "", func(s *sink.Spec, _ *sink.Parts) {
+				s.ID.Task, s.Positions = number, positions
+			})
+		}
+		first = start(0)
+		first.awaitPosition(20)
+		first.mustCommit(5, "a")
+		return r, first, start
+	}
+	t.Run("while the task runs", func(t *testing.T) {
+		r, p, _ := begin(t, kgo.KeepRetryableFetchErrors()) // else the client hides the deletion for 20 s
+		r.recreate(func() {})
+		p.wantRecreated()
+	})
+	t.Run("with a pattern", func(t *testing.T) {
+		r, p, _ := begin(t, kgo.ConsumeRegex(), kgo.MetadataMinAge(100*time.Millisecond),
+			kgo.MetadataMaxAge(200*time.Millisecond), kgo.ConsiderMissingTopicDeletedAfter(time.Millisecond))
+		r.recreate(func() { tasktest.Eventually(t, "the revocation", func() bool { return p.closes.Load() > 0 }) })
+		p.wantRecreated()
+	})
+	t.Run("until a task is restarted", func(t *testing.T) {
+		r, p, start := begin(t)
+		r.recreate(p.stop)
+		for number := range 2 {
+			p = start(number)
+			p.wantRecreated()
+			p.stop()
+		}
+		p = start(0)
+		p.awaitPosition(3)
+		p.mustCommit(0, "b")
+	})
 }

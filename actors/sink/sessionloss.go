@@ -139,9 +139,6 @@ func (r *consumeLoop) fetchErrors(fs kgo.Fetches) error {
 			anew = true
 			return
 		case errors.Is(err, kerr.UnknownTopicID):
-			if fatal = r.refuseRecreated(topic); fatal != nil {
-				return
-			}
 			class = connectors.Transient
 		case kerr.IsRetriable(err), r.assigned.joined() && isNetwork(err):
 			seldom.Log(r.Log, slog.LevelWarn, "reading from Kafka failed and is tried again", "topic", topic, "partition", p, "err", err)

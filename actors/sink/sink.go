@@ -59,13 +59,10 @@ type Spec struct {
 	Build func(ctx context.Context) (*Parts, error)
 	// Positions are shared by the connector's tasks on this node, and outlive them; nil: each run has its own.
 	Positions *Positions
-
-	deleted *deletedTopics
 }
 
 // Props returns the props of a sink task's actor.
 func Props(spec Spec, paused bool) *actor.Props {
-	spec.deleted = &deletedTopics{}
 	return task.Props(spec.Common, paused, func(c task.Common, run *task.Run) supervise.Run {
 		spec := spec
 		spec.Common = c

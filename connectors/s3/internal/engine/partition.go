@@ -334,6 +334,7 @@ func (p *partition) rewind(ctx context.Context, r *data.Record) error {
 		return err
 	}
 	p.begin = min(p.begin, offset)
+	p.queue.start.Store(nil)
 	t.uploader.resume(p.queue, offset)
 	return nil
 }

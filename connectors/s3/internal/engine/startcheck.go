@@ -19,21 +19,21 @@ const clockSkew = 2 * time.Second
 type startCheck struct {
 	tp       connectors.TopicPartition
 	name     string    // of the partition's first object
-	produced time.Time // the timestamp of the record at offset 0
+	produced time.Time // the timestamp of the first record in its rotation
 
 	turn chan struct{} // its holder owns the remaining fields
 	done bool
 	err  error
 }
 
-// checkStart makes all further uploads of the partition wait for a startCheck, if a rotation begins at offset 0.
+// checkStart makes all further uploads of the partition wait for a startCheck, if it is read from offset 0.
 func (p *partition) checkStart(open *rotation, s *sealed) {
 	t := p.task
-	future := open.timestamp > t.clock+clockSkew.Milliseconds() // such a timestamp proves nothing
-	if open.start != 0 || len(s.objects) == 0 || future || t.options.Overwrite || t.replaying {
+	if p.begin != 0 || p.queue.start.Load() != nil || len(s.objects) == 0 || t.options.Overwrite || t.replaying {
 		return
 	}
 	p.queue.start.Store(&startCheck{tp: p.tp, name: s.objects[0].name(), produced: time.UnixMilli(open.timestamp),
+		done: open.timestamp > t.clock+clockSkew.Milliseconds(), // a timestamp in the future proves nothing
 		turn: make(chan struct{}, 1)})
 }
 
@@ -63,9 +63,9 @@ func (c *startCheck) compare(ctx context.Context, s *sender) error {
 		return ctx.Err()
 	}
 	return advice.With(connectors.ConfigError("the object %q was written at %s, before the first record of %s was "+
-		"produced at %s. It belongs to another topic, probably a deleted one of that name, and the task would "+
-		"overwrite that topic's objects", c.name, written.UTC().Format(time.RFC3339), c.tp,
+		"produced at %s. Unless a clock is wrong, it belongs to another topic, such as a deleted one of that name, "+
+		"whose objects the task would overwrite", c.name, written.UTC().Format(time.RFC3339), c.tp,
 		c.produced.UTC().Format(time.RFC3339)), advice.LostPosition,
 		advice.Restart("Move the older objects, or give the connector another directory or prefix. "+
-			"Then restart the task."))
+			"If the topic is the same, delete only this object. Then restart the task."))
 }

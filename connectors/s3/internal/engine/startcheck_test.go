@@ -48,6 +48,23 @@ func TestRecreatedTopicOverwritesNothing(t *testing.T) {
 	})
 }
 
+func TestRecreatedTopicBeginsWithATombstone(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.options.FlushSize = 1
+		r.start()
+		r.put("t0a g0a")
+		time.Sleep(time.Hour)
+		r.stop()
+		r.task, r.group, r.produced = nil, connectortest.Group{}, time.Now()
+		r.start()
+		r.put("t0a g0a g0a")
+		if err := r.try("", ""); err == nil || !strings.Contains(err.Error(), `"a/0+1"`) {
+			t.Errorf("the task failed with %v", err)
+		}
+		r.wantObjects("a/0+1[1]")
+	})
+}
+
 func TestFirstObjectIsOverwrittenWithoutProof(t *testing.T) {
 	for name, prepare := range map[string]func(r *rig){
 		"an offset reset":           func(r *rig) { r.produced = time.Now().Add(-2 * time.Hour) },

@@ -29,7 +29,7 @@ type queue struct {
 	tp     connectors.TopicPartition
 	ctx    context.Context // ends when the partition is closed or fenced
 	cancel context.CancelFunc
-	start  atomic.Pointer[startCheck] // nil unless a rotation has begun at offset 0
+	start  atomic.Pointer[startCheck] // nil unless the partition is read from offset 0
 
 	safe    int64     // every record before this offset is uploaded, skipped or reported
 	current *batch    // the rotations of the partition's one plan; nil if there is none
