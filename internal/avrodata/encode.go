@@ -13,7 +13,7 @@ import (
 type encOp uint8
 
 const (
-	encInt         encOp = iota // int8 to int64 as int or long
+	encInt         encOp = iota // int8 to int64 and timestamps as int or long
 	encFloat                    // as float
 	encDouble                   // float32 and float64 as double
 	encIntAsFloat               //
@@ -24,7 +24,7 @@ const (
 	encFixed                    //
 	encDecimal                  // as bytes
 	encFixedDecimal
-	encDate // date, time and timestamp
+	encDate // date and time
 	encArray
 	encMap
 	encEntries // a map as an array of records
@@ -62,7 +62,13 @@ var errEncodeDepth = data.Errorf("The value nests too deeply for Avro")
 
 // Append appends v as one datum. After an error, the result may end with a part of the datum. An Encoder is not safe
 // for concurrent use.
-func (e *Encoder) Append(dst []byte, v data.Value) ([]byte, error) { return e.encode(dst, v, 0) }
+func (e *Encoder) Append(dst []byte, v data.Value) ([]byte, error) {
+	// Most records are required structs of the encoder's own schema.
+	if st := v.Struct(); st != nil && st.Schema() == e.schema && e.op == encStruct && !e.inUnion {
+		return encodeFields(dst, e.fields, st.Values(), 1)
+	}
+	return e.encode(dst, v, 0)
+}
 
 // encode appends a value that is nested in depth others.
 func (e *Encoder) encode(dst []byte, v data.Value, depth int) ([]byte, error) {

@@ -230,7 +230,7 @@ func (p *planner) plain(e *Encoder, s *data.Schema, a *schema.Schema) error {
 	switch s.Type() {
 	case data.Int8, data.Int16, data.Int32, data.Int64:
 		switch {
-		case e.kind == data.KindDate:
+		case s.Logical() == data.LogicalDate || s.Logical() == data.LogicalTime:
 			e.op = encDate
 		case a.Type == schema.Float:
 			e.op = encIntAsFloat
