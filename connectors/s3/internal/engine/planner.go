@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"math"
 	"slices"
 	"time"
@@ -112,13 +113,8 @@ func (u *uploader) newBatch(q *queue) *batch {
 	var n int
 	if b.plan.Data, n = p.Encode(q.safe, u.planLimit); n == 0 {
 		n = 1
-		u.unplanned.Do(func() {
-			const reason = "the broker's offset.metadata.max.bytes is too small for the plan of an upload; " +
-				"after a crash, records may be stored twice"
-			u.tc.Log().Warn(reason)
-			u.waits.set(waitUnplanned, reason, advice.Advice{Cause: advice.Kafka, Cures: []advice.Cure{advice.Restart(
-				"Raise offset.metadata.max.bytes of the brokers to its default, 4096. Then restart the task.")}})
-		})
+		seldom.Log(u.tc.Log(), slog.LevelWarn, "the broker's offset.metadata.max.bytes is too small for the plan of "+
+			"an upload; after a crash, records may be stored twice")
 	}
 	b.unplanned = slices.Clone(q.waiting[:n])
 	b.end, b.since = b.unplanned[n-1].plan.End, b.unplanned[0].since

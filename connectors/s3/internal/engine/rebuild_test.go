@@ -179,9 +179,10 @@ func TestPlanThatWouldNotFit(t *testing.T) {
 		withRig(t, func(r *rig) {
 			r.group.MaxPlanBytes, r.options.FlushSize = 1, 1
 			r.start()
-			r.put("g0a g0a")
+			r.put("g0a")
 			r.wantLog("offset.metadata.max.bytes")
-			r.wantWaiting("offset.metadata.max.bytes", "stored twice")
+			r.put("g0a")
+			r.wantWaiting()
 			r.wantCommit(2)
 		})
 	})

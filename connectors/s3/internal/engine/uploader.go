@@ -78,7 +78,6 @@ type uploader struct {
 	toPlan       map[*queue]struct{}
 	planning     bool // the planner's goroutine runs
 	planLimit    int
-	unplanned    sync.Once          // warns of an upload without a plan
 	cancelCommit context.CancelFunc // of the planner's latest call
 
 	ready   []*object       // planned, in the order of their cuts

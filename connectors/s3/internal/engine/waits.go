@@ -17,7 +17,6 @@ const (
 	waitRebuild
 	waitRewind
 	waitRecords
-	waitUnplanned
 	waitKinds
 )
 
