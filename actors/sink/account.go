@@ -103,6 +103,11 @@ func (s *assignments) tallyPolled(recs []pipeline.Raw, ends []partEnd) {
 		if k == nil || end.gen < k.gen {
 			continue
 		}
+		from, to := max(k.pollAt, p.delivered.markersTo), min(end.logStart, end.first)-1
+		if k.pollAt != nowhere && from <= to {
+			s.common.Log.Warn("Kafka has deleted offsets before the task could read them; the target may lack "+
+				"their records", "partition", end.tp.String(), "from", from, "to", to)
+		}
 		if end.first < k.pollAt {
 			// The client went back by itself: the partition is shorter than it was, and its
 			// offsets mean other records now.
@@ -159,7 +164,11 @@ func (r *member) sendWithAccounts(ctx context.Context, offsets map[string]map[in
 		return err
 	}
 	seldom.Log(r.Log, slog.LevelWarn, "offsets are committed without their account: offset.metadata.max.bytes of the brokers is too small for it")
-	return r.sendFenced(ctx, offsets, numbers, func(_ connectors.TopicPartition, member string, _ int64) *string {
+	err = r.sendFenced(ctx, offsets, numbers, func(_ connectors.TopicPartition, member string, _ int64) *string {
 		return &member
 	})
+	if !errors.Is(err, kerr.OffsetMetadataTooLarge) || !r.lease.Allowed() {
+		return err
+	}
+	return r.sendFenced(ctx, offsets, numbers, func(connectors.TopicPartition, string, int64) *string { return new("") })
 }

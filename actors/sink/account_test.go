@@ -215,11 +215,11 @@ func TestSinkAccountOfAShorterPartition(t *testing.T) {
 	}
 }
 
-// TestSinkCommitsWithoutRoom: brokers that refuse the account still get the offset.
+// TestSinkCommitsWithoutRoom: brokers that refuse the account, and even the member id, still get the offset.
 func TestSinkCommitsWithoutRoom(t *testing.T) {
 	r := bookedRun(puts(takesAll))
 	defer r.run.Cancel()
-	answers := []error{kerr.OffsetMetadataTooLarge, nil}
+	answers := []error{kerr.OffsetMetadataTooLarge, kerr.OffsetMetadataTooLarge, nil}
 	r.member.send = func(context.Context, map[string]map[int32]kgo.EpochOffset) (err error) {
 		err, answers = answers[0], answers[1:]
 		return err

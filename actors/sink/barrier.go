@@ -45,6 +45,7 @@ type sinkEntry struct {
 type partEnd struct {
 	tp          connectors.TopicPartition
 	first, next int64  // offset of the first record, and one past the last
+	logStart    int64  // the partition's first offset at the time of the fetch
 	from, to    int    // where the records are in the batch
 	tally       *tally // that has them as polled
 	epoch       int32

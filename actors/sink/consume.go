@@ -133,7 +133,7 @@ func (r *consumeLoop) dispatch(fs kgo.Fetches, dropped []int) {
 		last := p.Records[len(p.Records)-1]
 		tp := connectors.TopicPartition{Topic: p.Topic, Partition: p.Partition}
 		end := partEnd{tp: tp, first: p.Records[0].Offset, next: last.Offset + 1, epoch: last.LeaderEpoch, gen: r.genOf(tp, p.Records[0].Offset), stamp: p.Records[0].Timestamp.UnixMilli()}
-		end.from, end.to = i, i+len(p.Records)
+		end.from, end.to, end.logStart = i, i+len(p.Records), p.LogStartOffset
 		e.ends = append(e.ends, end)
 		r.Metrics.Lag.Fetched(end.lag(), kafkaclient.VisibleEnd(&p.FetchPartition, r.member.readCommitted))
 		for _, rec := range p.Records {
