@@ -33,7 +33,7 @@ const (
 	taskNote = "The sink task runs without a worker, in a process of its own: from records in memory to a responder in " +
 		"another process. The bare writer is written for this one record type, and uploads with the same libraries. " +
 		"CPU includes encoding, compression, signing, the socket writes and the garbage collector. In a profile of the Avro " +
-		"task, encoding values by their schema takes 46 %, routing and buffering rows 23 %, and signing 14 %. Parquet " +
+		"task, encoding values by their schema takes 37 %, routing and buffering rows 24 %, and signing 18 %. Parquet " +
 		"rows take the same path, and are then split into columns, which takes as long again."
 )
 
