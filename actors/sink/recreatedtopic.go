@@ -1,11 +1,15 @@
 package sink
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/connectors"
@@ -43,6 +47,46 @@ func (s *assignments) uncommittedIn(topic string) (records int64) {
 	return records
 }
 
+// topicIDWait limits checkTopicIDs, so that a broker that does not respond cannot prevent a commit.
+const topicIDWait = time.Second
+
+// checkTopicIDs returns an error if a partition with plans now belongs to a new topic. A commit that names the topic
+// would make the next run skip that topic's first records. The client prevents that only after some seconds, and a
+// plugin with plans commits long after it has read the records.
+func (r *member) checkTopicIDs(ctx context.Context, parts map[connectors.TopicPartition]int64) error {
+	topics := r.assigned.plannedTopics(parts)
+	if len(topics) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, topicIDWait)
+	defer cancel()
+	request := kmsg.NewPtrMetadataRequest()
+	for _, topic := range topics {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
+	}
+	if response, err := request.RequestWith(ctx, r.client); err == nil { // else the commit reports the outage
+		for _, t := range response.Topics {
+			if t.Topic != nil && r.Positions.topics.differs(*t.Topic, t.TopicID) {
+				return fmt.Errorf("the topic %s was deleted and created again: %w", *t.Topic, kerr.UnknownTopicID)
+			}
+		}
+	}
+	return nil
+}
+
+// plannedTopics returns the topics of those partitions that have had a plan.
+func (s *assignments) plannedTopics(parts map[connectors.TopicPartition]int64) (topics []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for tp := range parts {
+		if s.of(tp).plans.used {
+			topics = append(topics, tp.Topic)
+		}
+	}
+	slices.Sort(topics)
+	return slices.Compact(topics)
+}
+
 // topicIDs notices that a topic was deleted and created again. It is safe for concurrent use.
 type topicIDs struct {
 	mu  sync.Mutex
@@ -70,6 +114,14 @@ func (t *topicIDs) observe(fetches kgo.Fetches) {
 			}
 		}
 	}
+}
+
+// differs reports whether the tasks have read a topic under another id. Brokers before Kafka 3.1 send no ids.
+func (t *topicIDs) differs(topic string, id [16]byte) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	read, known := t.ids[topic]
+	return known && id != [16]byte{} && id != read
 }
 
 // refusePlan returns an error if a topic was replaced. A plugin with plans names its output after offsets, so the new

@@ -1,6 +1,7 @@
 package sink_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -67,6 +68,20 @@ func TestRecreatedTopicRefusesPlans(t *testing.T) {
 		r, p, _ := begin(t, kgo.KeepRetryableFetchErrors()) // else the client hides the deletion for 20 s
 		r.recreate(func() {})
 		p.wantRecreated()
+	})
+	t.Run("before the client notices it", func(t *testing.T) {
+		r, p, _ := begin(t, kgo.MetadataMinAge(time.Minute))
+		r.recreate(func() {})
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		failed := connectors.CommitPlans(ctx, p.context(), map[connectors.TopicPartition]connectors.Plan{r.tp: {Offset: 9}})
+		p.safe.Store(20)
+		p.awaitCommits()
+		p.stop()
+		offsets, err := r.admin.FetchOffsets(t.Context(), r.group)
+		if o, ok := offsets.Lookup(r.tp.Topic, 0); err != nil || failed[r.tp] == nil || ok && o.At >= 9 {
+			t.Errorf("the new topic has the deleted topic's offset %d (%v, %v)", o.At, failed, err)
+		}
 	})
 	t.Run("with a pattern", func(t *testing.T) {
 		r, p, _ := begin(t, kgo.ConsumeRegex(), kgo.MetadataMinAge(100*time.Millisecond),

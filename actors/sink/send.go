@@ -42,6 +42,9 @@ var errReassigned = errors.New("the assignment of a partition has changed")
 func (r *member) sendFenced(ctx context.Context, offsets map[string]map[int32]kgo.EpochOffset,
 	numbers map[connectors.TopicPartition]int64,
 	metadata func(tp connectors.TopicPartition, member string, offset int64) *string) error {
+	if err := r.checkTopicIDs(ctx, numbers); err != nil {
+		return err
+	}
 	err := r.send(kgo.PreCommitFnContext(ctx, func(req *kmsg.OffsetCommitRequest) error {
 		if req.MemberID == "" || req.Generation < 0 { // an empty group would accept that from any client
 			return errReassigned
