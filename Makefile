@@ -12,7 +12,8 @@ comma := ,
 TAGS := $(subst $() ,$(comma),$(TAGS) troupe_minimal $(FAMILIES:%=troupe_%))
 endif
 export CGO_ENABLED := 0
-export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -tags=$(TAGS)
+# The linker strips the debug information, so the compiler need not generate it.
+export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false
 
 # The parts of `make proofs`, the shorter ones first.
 PROOFS := cross examples bench-quick golden-smt golden-debezium golden-converters databases keycloak packages seeds races bounds older-kafka partitions \
