@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-released=9c89a16
+released=395cf643
 if ! git cat-file -e "$released^{commit}" 2>/dev/null; then
   echo "this clone's history does not have $released: its packages are not compared" >&2
   [ -z "${TROUPE_TEST_STRICT:-}" ]
