@@ -8,7 +8,7 @@ import (
 )
 
 // The metadata is stored data, so these examples must never change. TestStoredPlanIsRebuilt in
-// connectors/s3/internal/engine rebuilds the rotation that their plan describes.
+// connectors/internal/objects/engine rebuilds the rotation that their plan describes.
 func TestStoredPlanMetadata(t *testing.T) {
 	const plan = "AW7sm58KAAQAgLD9rI03CNAPBuPx0VkAehO3WAKU9uHPBg=="
 	for _, metadata := range []string{

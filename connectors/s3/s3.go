@@ -4,8 +4,8 @@ package s3
 
 import (
 	"github.com/troupeio/troupe/connectors"
-	"github.com/troupeio/troupe/connectors/s3/internal/aiven"
-	"github.com/troupeio/troupe/connectors/s3/internal/confluent"
+	"github.com/troupeio/troupe/connectors/internal/objects/aiven"
+	"github.com/troupeio/troupe/connectors/internal/objects/confluent"
 	"github.com/troupeio/troupe/connectors/s3/internal/restore"
 )
 

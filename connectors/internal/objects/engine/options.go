@@ -1,0 +1,79 @@
+package engine
+
+import (
+	"context"
+	"io"
+	"math"
+	"time"
+
+	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/connectors/internal/objects/store"
+)
+
+// Options are the settings of a task.
+type Options struct {
+	// Store is closed when the task stops.
+	Store Store
+	// Pause is the time between two attempts of an upload during an outage.
+	Pause time.Duration
+
+	Layout Layout
+	// Identity is a stable rendering of the settings that decide names and contents. Plans hold its hash.
+	Identity string
+
+	// FlushSize and MaxObjects limit the records and the objects of a rotation, if they are positive.
+	FlushSize, MaxObjects int
+	// Schedule returns the first scheduled rotation after now, in epoch milliseconds. It may be nil.
+	Schedule func(now int64) (next int64)
+	Limits   Limits
+	// CutAtCommit rotates at each commit, and delays the uploads of the layout's cuts until then.
+	CutAtCommit bool
+	// Overwrite keeps only the last row of each object. Names repeat, and equal names are uploaded in order.
+	Overwrite bool
+	// ClockPeriod is set if names depend on the wall clock. Times with equal results give equal names.
+	ClockPeriod func(clock int64) int64
+
+	// Tags returns the tags of an object's values. It may be nil.
+	Tags            func(first, last, records int64) []store.Tag
+	IgnoreTagErrors bool
+}
+
+// Store is the part of [store.Client] that the engine uses.
+type Store interface {
+	Put(ctx context.Context, name string, body io.ReaderAt, size int64) error
+	Tag(ctx context.Context, name string, tags []store.Tag) error
+	Modified(ctx context.Context, name string) (time.Time, error)
+	Close()
+}
+
+// The settings of [Limits].
+const (
+	AgeSetting   = "troupe.rotate.age.ms"
+	BytesSetting = "troupe.rotate.bytes"
+)
+
+// Limits are the rotations that Troupe adds to each class. A limit that is not positive is off.
+type Limits struct {
+	Age   time.Duration
+	Bytes int64
+}
+
+// LimitKeys returns the definitions of the settings of [Limits].
+func LimitKeys() []configdef.Key {
+	return []configdef.Key{
+		{Name: AgeSetting, Type: configdef.Long, Default: int64(-1), Importance: configdef.Medium,
+			Validator: configdef.AtLeast(-1),
+			Doc: "Write a partition's open objects when their oldest record has waited this many milliseconds, " +
+				"even if no further record arrives. -1 or 0 disables the limit."},
+		{Name: BytesSetting, Type: configdef.Long, Default: int64(-1), Importance: configdef.Medium,
+			Validator: configdef.AtLeast(-1),
+			Doc: "Write a partition's open objects when they hold this many bytes of encoded records, before " +
+				"compression. -1 or 0 disables the limit."},
+	}
+}
+
+// ParseLimits reads the settings of [LimitKeys].
+func ParseLimits(v *configdef.Values) Limits {
+	age := min(v.Long(AgeSetting), math.MaxInt64/int64(time.Millisecond))
+	return Limits{Age: time.Duration(age) * time.Millisecond, Bytes: v.Long(BytesSetting)}
+}

@@ -1,0 +1,124 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/objects/engine/spool"
+	"github.com/troupeio/troupe/connectors/internal/objects/store"
+	"github.com/troupeio/troupe/internal/retry"
+	"github.com/troupeio/troupe/internal/seldom"
+)
+
+// minPause keeps retry.backoff.ms=0 from flooding a store that is down.
+const minPause = 50 * time.Millisecond
+
+// sender encodes and uploads single objects. It is safe for concurrent use.
+type sender struct {
+	tc       connectors.SinkTaskContext
+	options  *Options
+	spool    *spool.Spool
+	metrics  *metrics
+	uploader *uploader
+	// overdrawn is set while an encoded file exceeds the budget because the disk is full. One file may do that:
+	// otherwise a disk that the task's own rows have filled would never be freed.
+	overdrawn atomic.Bool
+}
+
+// send uploads an object's files and tags. It returns during an outage only if ctx ends.
+func (s *sender) send(ctx context.Context, o *object) error {
+	if err := o.batch.queue.start.Load().verify(ctx, s); err != nil {
+		return err
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.partial {
+		if stored, err := s.exists(ctx, o.name()); stored || err != nil {
+			return err
+		}
+	}
+	for _, i := range uploadOrder {
+		if o.files[i].Name == "" {
+			continue
+		}
+		if err := s.sendFile(ctx, o.files[i], &o.parts[i], o.batch); err != nil {
+			return err
+		}
+	}
+	if o.tags == nil {
+		return nil
+	}
+	tag := func() error { return s.options.Store.Tag(ctx, o.files[Values].Name, o.tags) }
+	if !s.options.IgnoreTagErrors {
+		return s.persist(ctx, tag)
+	}
+	if err := tag(); err != nil && ctx.Err() == nil {
+		seldom.Log(s.tc.Log(), slog.LevelWarn, "an object was stored without its tags", "err", err)
+	}
+	return nil
+}
+
+// exists reports whether the store has an object. A role that may only write gets false.
+func (s *sender) exists(ctx context.Context, name string) (bool, error) {
+	_, err := s.modified(ctx, name)
+	if err != nil && ctx.Err() == nil && !errors.Is(err, store.ErrNotFound) {
+		s.tc.Log().Warn("Kafka has deleted the first records of an unfinished upload; if the object exists, it is "+
+			"replaced by one without them", "object", name, "err", err)
+	}
+	return err == nil, ctx.Err()
+}
+
+func (s *sender) modified(ctx context.Context, name string) (modified time.Time, err error) {
+	err = s.persist(ctx, func() (err error) {
+		modified, err = s.options.Store.Modified(ctx, name)
+		return err
+	})
+	return modified, err
+}
+
+func (s *sender) sendFile(ctx context.Context, f File, p *part, b *batch) error {
+	staged := &stage{sender: s, buffer: s.spool.Buffer()}
+	defer staged.reset()
+	if err := s.persist(ctx, func() error { return staged.prepare(ctx, f, p) }); err != nil {
+		return err
+	}
+	body := &staged.file
+	return s.persist(ctx, func() error {
+		if s.options.Overwrite {
+			if err := s.uploader.confirm(b); err != nil {
+				return err
+			}
+		}
+		begun := time.Now()
+		if err := s.options.Store.Put(ctx, f.Name, body, body.Size()); err != nil {
+			return err
+		}
+		s.metrics.uploads.Add(1)
+		s.metrics.uploadedBytes.Add(body.Size())
+		s.metrics.uploadNanos.Add(int64(time.Since(begun)))
+		return nil
+	})
+}
+
+// persist repeats a call until it does not fail with an outage.
+func (s *sender) persist(ctx context.Context, call func() error) error {
+	for first := true; ; first = false {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		err := call()
+		if !connectors.IsRetriable(err) || ctx.Err() != nil {
+			return err
+		}
+		s.uploader.outage(err, first)
+		if first {
+			defer s.uploader.outageEnded()
+		}
+		s.metrics.retries.Add(1)
+		retry.Sleep(ctx, max(s.options.Pause, minPause))
+	}
+}

@@ -1,0 +1,147 @@
+// Package sink has the parts that the S3 sink classes share: the connector, the set-up of a task, and helpers for
+// settings and names.
+package sink
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/objects/engine"
+	"github.com/troupeio/troupe/connectors/internal/objects/store"
+	"github.com/troupeio/troupe/connectors/internal/taskconfig"
+	"github.com/troupeio/troupe/internal/advice"
+)
+
+// checkTimeout limits the check of the bucket, so that an outage does not hold up a validation or a start.
+const checkTimeout = 3 * time.Second
+
+// Class describes a sink class. Its functions get values that Def has accepted.
+type Class struct {
+	Name, TaskName string
+	Def            func() *configdef.Def
+	Lacks          func(config map[string]string) error
+	Connection     func(v *configdef.Values) store.Config
+	// Options returns the engine's options, except for Store, Pause and Limits.
+	Options func(v *configdef.Values, tc connectors.SinkTaskContext) engine.Options
+	// Warnings returns messages that each start with the name of a setting.
+	Warnings func(v *configdef.Values) []string
+}
+
+// Plugin returns the class as a plugin that yields to an installed jar.
+func (c *Class) Plugin() connectors.Plugin {
+	return connectors.Plugin{
+		Class: c.Name, TaskClass: c.TaskName, Kind: connectors.SinkKind, Version: connectors.TroupeVersion,
+		Def: c.Def, Lacks: c.Lacks,
+		Yields:       func(string, map[string]string) bool { return true },
+		NewConnector: func() connectors.Connector { return &connector{class: c} },
+		NewSinkTask:  func() connectors.SinkTask { return engine.NewTask(c.configure) },
+	}
+}
+
+func (c *Class) parse(config map[string]string) (*configdef.Values, error) {
+	v, err := c.Def().Parse(config)
+	if err != nil {
+		return nil, connectors.ConfigError("%w", err)
+	}
+	return v, nil
+}
+
+func (c *Class) configure(tc connectors.SinkTaskContext, config map[string]string) (engine.Options, error) {
+	v, err := c.parse(config)
+	if err != nil {
+		return engine.Options{}, err
+	}
+	connection := c.Connection(v)
+	client, err := store.New(connection)
+	if err != nil {
+		return engine.Options{}, err
+	}
+	o := c.Options(v, tc)
+	o.Store, o.Pause, o.Limits = client, connection.Pause, engine.ParseLimits(v)
+	return o, nil
+}
+
+// checkBucket sends one request to the bucket.
+func checkBucket(ctx context.Context, connection store.Config) error {
+	connection.Attempts = 1
+	client, err := store.New(connection)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	return client.CheckBucket(ctx)
+}
+
+func isMissing(err error) bool { return advice.Of(err).Cause == advice.NotFound }
+
+// connector gives every task the same configuration.
+type connector struct {
+	class  *Class
+	config map[string]string
+}
+
+// Start implements [connectors.Connector]. Only a missing bucket fails it: the tasks may run on nodes with other
+// routes and credentials, and they report their own problems.
+func (c *connector) Start(ctx context.Context, cc connectors.ConnectorContext, config map[string]string) error {
+	v, err := c.class.parse(config)
+	if err != nil {
+		return err
+	}
+	if err := checkBucket(ctx, c.class.Connection(v)); isMissing(err) {
+		return err
+	} else if err != nil {
+		cc.Log().Warn("The bucket could not be checked: " + err.Error())
+	}
+	for _, warning := range append(c.class.Warnings(v), routerWarnings(config)...) {
+		cc.Log().Warn(warning)
+	}
+	c.config = config
+	return nil
+}
+
+// TaskConfigs implements [connectors.Connector].
+func (c *connector) TaskConfigs(_ context.Context, maxTasks int) ([]map[string]string, error) {
+	return taskconfig.Copies(c.config, maxTasks), nil
+}
+
+// Stop implements [connectors.Connector].
+func (c *connector) Stop(context.Context) error { return nil }
+
+// Validate implements [connectors.Validator]. It reports a missing bucket.
+func (c *connector) Validate(ctx context.Context, config map[string]string) (map[string][]string, error) {
+	if v, err := c.class.parse(config); err == nil { // the definition reports its own errors
+		connection := c.class.Connection(v)
+		if err := checkBucket(ctx, connection); isMissing(err) {
+			return map[string][]string{connection.Settings.Bucket: {err.Error()}}, nil
+		}
+	}
+	return nil, nil
+}
+
+// ValidateOffline replaces Validate where no server may be contacted. The definition has all other checks.
+func (c *connector) ValidateOffline(map[string]string) map[string][]string { return nil }
+
+// Warnings returns the warnings about a valid configuration.
+func (c *connector) Warnings(config map[string]string) []string {
+	v, err := c.class.parse(config)
+	if err != nil {
+		return nil
+	}
+	return append(c.class.Warnings(v), routerWarnings(config)...)
+}
+
+// Identity returns a text that changes when one of the named settings does.
+func Identity(v *configdef.Values, names ...string) string {
+	var b strings.Builder
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		fmt.Fprintf(&b, "%s=%q\n", name, fmt.Sprint(v.Raw(name)))
+	}
+	return b.String()
+}
