@@ -7,6 +7,31 @@ import (
 	"time"
 )
 
+// The optional methods of contexts. TestContractHasOptionalMethods ties them to package contract, whose sets the
+// contexts assert.
+type (
+	offsetNotifier  interface{ OnOffsetsStored(func([]PartitionOffset)) }
+	metricsRegistry interface{ RegisterMetrics(func() []Metric) }
+	deliveryMode    interface{ ExactlyOnce() bool }
+	offsetStorer    interface{ StoreOffsets() }
+	planCommitter   interface {
+		CommitPlans(context.Context, map[TopicPartition]Plan) map[TopicPartition]error
+	}
+	planReader interface {
+		StoredPlan(TopicPartition) (Plan, bool)
+	}
+	positionReader interface{ Position(TopicPartition) int64 }
+	endReader      interface {
+		EndOffsets(context.Context, []TopicPartition) (map[TopicPartition]int64, error)
+	}
+	closeNotifier    interface{ Closing(TopicPartition) bool }
+	intervalReader   interface{ CommitInterval() (time.Duration, bool) }
+	waker            interface{ Wake() }
+	memoryReserver   interface{ ReserveMemory(int64) int64 }
+	spillLocator     interface{ SpillDir() string }
+	replayIdentifier interface{ ReplayID() string }
+)
+
 // OnOffsetsStored asks the worker to call f with the offsets of a source task that have become durable: they are in
 // the offsets topic or file and, with exactly-once delivery, their transaction is committed. A task can then let its
 // source discard everything before them. It does nothing if tc lacks the method
@@ -17,7 +42,7 @@ import (
 // Stop. f must not block. It is not called for the offset that the task reads at its start. That offset can be ahead
 // of the stored one, because a task that restarts after an outage of Kafka continues after the acknowledged records.
 func OnOffsetsStored(tc any, f func(stored []PartitionOffset)) {
-	if c, ok := tc.(interface{ OnOffsetsStored(func([]PartitionOffset)) }); ok {
+	if c, ok := tc.(offsetNotifier); ok {
 		c.OnOffsetsStored(f)
 	}
 }
@@ -40,7 +65,7 @@ type Metric struct {
 //
 //	RegisterMetrics(collect func() []Metric)
 func RegisterMetrics(tc any, collect func() []Metric) {
-	if c, ok := tc.(interface{ RegisterMetrics(func() []Metric) }); ok {
+	if c, ok := tc.(metricsRegistry); ok {
 		c.RegisterMetrics(collect)
 	}
 }
@@ -50,7 +75,7 @@ func RegisterMetrics(tc any, collect func() []Metric) {
 //
 //	ExactlyOnce() bool
 func ExactlyOnce(tc any) bool {
-	c, ok := tc.(interface{ ExactlyOnce() bool })
+	c, ok := tc.(deliveryMode)
 	return ok && c.ExactlyOnce()
 }
 
@@ -60,7 +85,7 @@ func ExactlyOnce(tc any) bool {
 //
 //	StoreOffsets()
 func StoreOffsets(tc any) bool {
-	c, ok := tc.(interface{ StoreOffsets() })
+	c, ok := tc.(offsetStorer)
 	if ok {
 		c.StoreOffsets()
 	}
@@ -97,9 +122,7 @@ var ErrPlanTooLarge = errors.New("the plan does not fit the metadata of a commit
 //
 //	CommitPlans(context.Context, map[TopicPartition]Plan) map[TopicPartition]error
 func CommitPlans(ctx context.Context, tc any, plans map[TopicPartition]Plan) (failed map[TopicPartition]error) {
-	if c, ok := tc.(interface {
-		CommitPlans(context.Context, map[TopicPartition]Plan) map[TopicPartition]error
-	}); ok {
+	if c, ok := tc.(planCommitter); ok {
 		return c.CommitPlans(ctx, plans)
 	}
 	return nil
@@ -111,9 +134,7 @@ func CommitPlans(ctx context.Context, tc any, plans map[TopicPartition]Plan) (fa
 //
 //	StoredPlan(TopicPartition) (Plan, bool)
 func StoredPlan(tc any, tp TopicPartition) (plan Plan, ok bool) {
-	if c, ok := tc.(interface {
-		StoredPlan(TopicPartition) (Plan, bool)
-	}); ok {
+	if c, ok := tc.(planReader); ok {
 		return c.StoredPlan(tp)
 	}
 	return Plan{}, false
@@ -125,7 +146,7 @@ func StoredPlan(tc any, tp TopicPartition) (plan Plan, ok bool) {
 //
 //	Position(TopicPartition) int64
 func Position(tc any, tp TopicPartition) int64 {
-	if c, ok := tc.(interface{ Position(TopicPartition) int64 }); ok {
+	if c, ok := tc.(positionReader); ok {
 		return c.Position(tp)
 	}
 	return -1
@@ -136,9 +157,7 @@ func Position(tc any, tp TopicPartition) int64 {
 //
 //	EndOffsets(context.Context, []TopicPartition) (map[TopicPartition]int64, error)
 func EndOffsets(ctx context.Context, tc any, parts []TopicPartition) (map[TopicPartition]int64, error) {
-	if c, ok := tc.(interface {
-		EndOffsets(context.Context, []TopicPartition) (map[TopicPartition]int64, error)
-	}); ok {
+	if c, ok := tc.(endReader); ok {
 		return c.EndOffsets(ctx, parts)
 	}
 	return nil, nil
@@ -150,7 +169,7 @@ func EndOffsets(ctx context.Context, tc any, parts []TopicPartition) (map[TopicP
 //
 //	Closing(TopicPartition) bool
 func Closing(tc any, tp TopicPartition) bool {
-	c, ok := tc.(interface{ Closing(TopicPartition) bool })
+	c, ok := tc.(closeNotifier)
 	return ok && c.Closing(tp)
 }
 
@@ -159,7 +178,7 @@ func Closing(tc any, tp TopicPartition) bool {
 //
 //	CommitInterval() (time.Duration, bool)
 func CommitInterval(tc any) (d time.Duration, set bool) {
-	if c, ok := tc.(interface{ CommitInterval() (time.Duration, bool) }); ok {
+	if c, ok := tc.(intervalReader); ok {
 		return c.CommitInterval()
 	}
 	return 0, false
@@ -170,7 +189,7 @@ func CommitInterval(tc any) (d time.Duration, set bool) {
 //
 //	Wake()
 func Wake(tc any) {
-	if c, ok := tc.(interface{ Wake() }); ok {
+	if c, ok := tc.(waker); ok {
 		c.Wake()
 	}
 }
@@ -182,7 +201,7 @@ func Wake(tc any) {
 //
 //	ReserveMemory(total int64) (excess int64)
 func ReserveMemory(tc any, total int64) (excess int64) {
-	if c, ok := tc.(interface{ ReserveMemory(int64) int64 }); ok {
+	if c, ok := tc.(memoryReserver); ok {
 		return c.ReserveMemory(total)
 	}
 	return 0
@@ -193,7 +212,7 @@ func ReserveMemory(tc any, total int64) (excess int64) {
 //
 //	SpillDir() string
 func SpillDir(tc any) string {
-	if c, ok := tc.(interface{ SpillDir() string }); ok {
+	if c, ok := tc.(spillLocator); ok {
 		return c.SpillDir()
 	}
 	return os.TempDir()
@@ -205,7 +224,7 @@ func SpillDir(tc any) string {
 //
 //	ReplayID() string
 func ReplayID(tc any) string {
-	if c, ok := tc.(interface{ ReplayID() string }); ok {
+	if c, ok := tc.(replayIdentifier); ok {
 		return c.ReplayID()
 	}
 	return ""

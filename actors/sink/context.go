@@ -15,6 +15,7 @@ import (
 	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/contract"
 	"github.com/troupeio/troupe/internal/hosted"
 )
 
@@ -23,6 +24,8 @@ type sinkContext struct {
 	*task.PluginContext
 	r *putLoop
 }
+
+var _ contract.WorkerSinkTask = sinkContext{}
 
 func (r *putLoop) pluginContext() sinkContext { return sinkContext{r.run.Plugin().Context(), r} }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // replayContext is what the plugin is given.
@@ -23,6 +24,8 @@ type replayContext struct {
 	p      *Replay
 	memory *flow.Reservation
 }
+
+var _ contract.ReplayTask = replayContext{}
 
 // Replaying implements [connectors.Replay].
 func (replayContext) Replaying() bool { return true }

@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/contract"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
@@ -158,6 +159,8 @@ type sourceContext struct {
 	*task.PluginContext
 	r *sourceRun
 }
+
+var _ contract.WorkerSourceTask = sourceContext{}
 
 // Offsets implements [connectors.SourceTaskContext].
 func (c sourceContext) Offsets() connectors.OffsetReader {

@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // Plugin is the life cycle of a task's plugin in one run. It keeps calls from overlapping: after a call was
@@ -135,7 +136,7 @@ type PluginContext struct {
 	published  stats.Published
 }
 
-var _ connectors.Waiter = (*PluginContext)(nil)
+var _ contract.Task = (*PluginContext)(nil)
 
 // NewPluginContext returns the context for a plugin that runs outside of a [Run]. Its goroutines run with ctx and
 // pass their errors to failed. Its waits are logged, and appear in no status.

@@ -7,11 +7,14 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/contract"
 	"github.com/troupeio/troupe/internal/errtext"
 )
 
 // connectorContext is what the plugin is given.
 type connectorContext struct{ r *connRun }
+
+var _ contract.WorkerConnector = connectorContext{}
 
 // Log implements [connectors.Context].
 func (c connectorContext) Log() *slog.Logger { return c.r.k.log }

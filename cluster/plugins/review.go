@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/configprovider"
 	"github.com/troupeio/troupe/connectors/connectconfig"
+	"github.com/troupeio/troupe/internal/contract"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -141,12 +142,6 @@ func (p *Catalog) mayBeInJar(setting, class string) bool {
 	return !slices.Contains(builtIn, class) && configdef.Nearest(class, builtIn) == ""
 }
 
-// jarReplacement is a built-in connector whose valid settings depend on the installed jar that it replaces.
-type jarReplacement interface {
-	// ValidateReplacing returns errors by setting, or nil. jar is the jar's version, or "" if there is none.
-	ValidateReplacing(jar string, config map[string]string) map[string][]string
-}
-
 // pluginValidator returns a connector's own check of its settings, or nil if it has none.
 func (p *Catalog) pluginValidator(ctx context.Context, class string, plugin connectors.Connector,
 	given, resolved map[string]string) func(map[string]string) (map[string][]string, error) {
@@ -156,14 +151,12 @@ func (p *Catalog) pluginValidator(ctx context.Context, class string, plugin conn
 	}
 	return func(config map[string]string) (out map[string][]string, err error) {
 		err = recovered(func() (err error) {
-			if r, ok := plugin.(jarReplacement); ok {
+			if r, ok := plugin.(contract.JarReplacement); ok {
 				if out = r.ValidateReplacing(p.Registry.InstalledVersion(ctx, class), config); out != nil {
 					return nil
 				}
 			}
-			if o, ok := plugin.(interface {
-				ValidateOffline(config map[string]string) map[string][]string
-			}); ok && p.offline {
+			if o, ok := plugin.(contract.OfflineValidator); ok && p.offline {
 				out = o.ValidateOffline(config)
 			} else if out, err = v.Validate(ctx, config); !p.offline {
 				out = blameReferences(out, p.unresolved(given, resolved))

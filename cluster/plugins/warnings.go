@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/connectconfig"
+	"github.com/troupeio/troupe/internal/contract"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -99,9 +100,7 @@ func (p *Catalog) pluginWarnings(config map[string]string, add func(setting, mes
 		}
 	}
 	if pl, ok := p.Registry.Choose(connectors.ConnectorChoice(config)); ok && pl.Location == "" {
-		if c, ok := pl.NewConnector().(interface {
-			Warnings(config map[string]string) []string
-		}); ok {
+		if c, ok := pl.NewConnector().(contract.Warner); ok {
 			for _, message := range c.Warnings(config) {
 				under("")(message)
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/javaregex"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // crossCheck holds what Kafka Connect checks between settings.
@@ -107,7 +108,7 @@ func (r *Request) checkExactlyOnce(connector Plugin, values *[]*configdef.Config
 	boundary := valueOf(values, "transaction.boundary")
 	if s, ok := boundary.Value.(string); ok && len(boundary.Errors) == 0 && strings.EqualFold(s, "connector") {
 		askPlugin(boundary, func() {
-			s, mayBeSilent := r.ExactlyOnce.(interface{ SilentOnBoundaries(map[string]string) bool })
+			s, mayBeSilent := r.ExactlyOnce.(contract.NullableSupport)
 			switch {
 			case r.ExactlyOnce != nil && r.ExactlyOnce.CanDefineTransactionBoundaries(config):
 			case mayBeSilent && s.SilentOnBoundaries(config):
@@ -135,7 +136,7 @@ func askPlugin(of *configdef.ConfigValue, check func()) {
 // silent reports whether a connector that can say whether it supports exactly-once does not,
 // as one of a jar that is older than the question.
 func silent(e connectors.ExactlyOnceSupport, config map[string]string) bool {
-	s, ok := e.(interface{ Silent(map[string]string) bool })
+	s, ok := e.(contract.NullableSupport)
 	return ok && s.Silent(config)
 }
 

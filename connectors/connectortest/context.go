@@ -18,6 +18,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // Context is the context of a connector and of a source task; [Context.Sink] returns the context of a sink task. It
@@ -62,6 +63,13 @@ type Context struct {
 	errs       []error
 	sink       sinkState
 }
+
+var (
+	_ contract.Connector  = (*Context)(nil)
+	_ contract.SourceTask = storingContext{}
+	_ contract.SinkTask   = sinkContext{}
+	_ contract.ReplayTask = sinkContext{}
+)
 
 // NewContext returns a context without stored offsets. It is closed when the test ends; if t is nil, the caller
 // closes it.

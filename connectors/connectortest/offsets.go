@@ -53,6 +53,19 @@ func (c *Context) OnOffsetsStored(f func([]connectors.PartitionOffset)) {
 	c.locked(func() { c.listeners = append(c.listeners, f) })
 }
 
+// Storing returns a source task's context that accepts [connectors.StoreOffsets], and calls requested each time. The
+// task may then wait for its offsets, so the test must keep calling [Context.Commit]. A plain Context declines.
+func (c *Context) Storing(requested func()) connectors.SourceTaskContext {
+	return storingContext{c, requested}
+}
+
+type storingContext struct {
+	*Context
+	requested func()
+}
+
+func (s storingContext) StoreOffsets() { s.requested() }
+
 // Offsets returns a reader of the stored offsets.
 func (c *Context) Offsets() connectors.OffsetReader { return offsetReader{c} }
 

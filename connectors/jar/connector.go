@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/jar/internal/host"
 	"github.com/troupeio/troupe/connectors/jar/internal/wire"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // javaClass is a class that was found.
@@ -244,6 +245,8 @@ func (k *sourceConnector) exactlyOnce(config map[string]string, question byte) (
 	}
 	return answer
 }
+
+var _ contract.NullableSupport = (*sourceConnector)(nil)
 
 // Silent reports whether the connector does not say whether it supports exactly-once, which
 // the validation tells from a no.

@@ -1,5 +1,14 @@
 package jdbc
 
+import (
+	"github.com/troupeio/troupe/internal/contract"
+)
+
+var (
+	_, _ contract.OfflineValidator = (*SourceConnector)(nil), (*SinkConnector)(nil)
+	_, _ contract.Warner           = (*SourceConnector)(nil), (*SinkConnector)(nil)
+)
+
 // ValidateOffline is [SourceConnector.Validate] without the checks that need the database.
 func (c *SourceConnector) ValidateOffline(config map[string]string) map[string][]string {
 	out := findings{}

@@ -136,10 +136,15 @@ func Of(err error) Advice {
 	return Advice{}
 }
 
+// Waiter is a context that takes advice with the reason for a wait.
+type Waiter interface {
+	WaitingWithAdvice(reason string, a Advice)
+}
+
 // Waiting is connectors.Waiting with advice. A context that takes no advice gets the reason alone.
 func Waiting(taskContext any, reason string, a Advice) {
 	switch tc := taskContext.(type) {
-	case interface{ WaitingWithAdvice(string, Advice) }:
+	case Waiter:
 		tc.WaitingWithAdvice(reason, a)
 	case interface{ Waiting(string) }:
 		tc.Waiting(reason)

@@ -84,8 +84,13 @@ type Inspector interface {
 	Inspect(ctx context.Context, config map[string]string, offsets ...connectors.PartitionOffset) (Findings, error)
 }
 
-// Board holds the reports and the signal handler of one run of a task. A task context offers it through a method
-// Capture() *Board. The zero value is ready, and it is safe for concurrent use.
+// Publisher is a task context that has a [Board].
+type Publisher interface {
+	Capture() *Board
+}
+
+// Board holds the reports and the signal handler of one run of a task. The zero value is ready, and it is safe for
+// concurrent use.
 type Board struct {
 	mu       sync.Mutex
 	handler  Handler
@@ -96,7 +101,7 @@ type Board struct {
 
 // update changes the board of a task context, if it has one.
 func update(tc any, change func(*Board)) {
-	c, ok := tc.(interface{ Capture() *Board })
+	c, ok := tc.(Publisher)
 	if !ok {
 		return
 	}

@@ -11,13 +11,8 @@ import (
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/contract"
 )
-
-// Connected is implemented by the context of a source task.
-type Connected interface {
-	// KafkaConnection returns the [Connection] of the task's producer. The caller must not change it.
-	KafkaConnection() map[string]string
-}
 
 // Connection returns those of a client's properties that select the cluster and log in to it.
 func Connection(props map[string]string) map[string]string {
@@ -53,7 +48,7 @@ type Client struct {
 // The error joins a [*ConfigError] for each wrong setting.
 func (c Client) Options(tc connectors.Context) ([]kgo.Opt, error) {
 	var connection map[string]string
-	if task, ok := tc.(Connected); ok {
+	if task, ok := tc.(contract.Connected); ok {
 		connection = task.KafkaConnection()
 	}
 	res, err := c.build(connection, Env{Logger: tc.Log()})

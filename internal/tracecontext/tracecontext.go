@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // Span identifies a sampled span by the values of its headers. The zero Span means that the work is not traced.
@@ -71,7 +72,7 @@ func (s Span) Inject(h http.Header) {
 // CommittedAt reports, from a source task's Poll, when the database committed the first change of the returned batch.
 // The batch's trace then starts at that time.
 func CommittedAt(tc any, at time.Time) {
-	if c, ok := tc.(interface{ CommittedAt(time.Time) }); ok {
+	if c, ok := tc.(contract.CommitTimer); ok {
 		c.CommittedAt(at)
 	}
 }

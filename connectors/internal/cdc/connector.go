@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // Plugin returns the connector of a dialect.
@@ -52,6 +53,13 @@ type connector struct {
 	config  map[string]string
 }
 
+var (
+	_ contract.OfflineValidator = (*connector)(nil)
+	_ contract.Warner           = (*connector)(nil)
+	_ contract.JarReplacement   = (*connector)(nil)
+	_ capture.Inspector         = (*connector)(nil)
+)
+
 // Start implements [connectors.Connector].
 func (c *connector) Start(_ context.Context, cc connectors.ConnectorContext, config map[string]string) (err error) {
 	if _, _, err := open(c.dialect, config); err != nil {
@@ -63,7 +71,7 @@ func (c *connector) Start(_ context.Context, cc connectors.ConnectorContext, con
 
 // installedVersion returns the version of Debezium's jar on the node of a connector's or a task's context, or "".
 func installedVersion(pluginContext any) string {
-	if jar, ok := pluginContext.(interface{ InstalledVersion() string }); ok {
+	if jar, ok := pluginContext.(contract.Installed); ok {
 		return jar.InstalledVersion()
 	}
 	return ""

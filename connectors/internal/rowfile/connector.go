@@ -13,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/file/textfile"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // Connector divides files among tasks. A format's connector embeds it and adds Start, which checks the settings,
@@ -34,12 +35,6 @@ type Connector struct {
 	files  []string // otherwise, the files that they have
 }
 
-// sharingContext is implemented by the worker's connector context.
-type sharingContext interface {
-	// CanShareDirectories reports whether the tasks of every node understand shareKey.
-	CanShareDirectories() bool
-}
-
 func directoryOf(v *configdef.Values) directory {
 	return directory{v.String(DirKey), v.String(PatternKey)}
 }
@@ -55,7 +50,7 @@ func (c *Connector) Start(cc connectors.ConnectorContext, config map[string]stri
 		return nil
 	}
 	c.dir, c.canShare = directoryOf(v), func() bool { return false }
-	if s, ok := cc.(sharingContext); ok {
+	if s, ok := cc.(contract.DirectorySharer); ok {
 		c.canShare = s.CanShareDirectories
 	}
 	if _, err := c.dir.list(wholeDirectory); err != nil {

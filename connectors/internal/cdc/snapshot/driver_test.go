@@ -34,10 +34,6 @@ type exactlyOnceContext struct{ *connectortest.Context }
 
 func (exactlyOnceContext) ExactlyOnce() bool { return true }
 
-type storingContext struct{ *connectortest.Context }
-
-func (storingContext) StoreOffsets() {}
-
 func newDriver(t *testing.T, m *model, settings ...string) *driver {
 	d := &driver{t: t, model: m, config: map[string]string{"name": "c", "topic.prefix": "t", "database.hostname": "h",
 		"database.user": "u", "skipped.operations": "none", "incremental.snapshot.chunk.size": "3"}}
@@ -58,7 +54,7 @@ func (d *driver) start() {
 	if d.exactlyOnce {
 		tc = exactlyOnceContext{d.context}
 	} else if d.storesSoon {
-		tc = storingContext{d.context}
+		tc = d.context.Storing(func() {})
 	}
 	if err := d.task.Start(d.t.Context(), tc, d.config); err != nil {
 		d.t.Fatal(err)

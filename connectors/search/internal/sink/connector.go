@@ -15,6 +15,7 @@ import (
 	"github.com/troupeio/troupe/connectors/search/internal/server"
 	"github.com/troupeio/troupe/connectors/search/internal/settings"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // validationTimeout bounds the requests of one validation.
@@ -40,6 +41,8 @@ func (c *Connector) TaskConfigs(_ context.Context, maxTasks int) ([]map[string]s
 
 // Stop does nothing.
 func (c *Connector) Stop(context.Context) error { return nil }
+
+var _ contract.OfflineValidator = (*Connector)(nil)
 
 // ValidateOffline checks the class's settings against those that every sink has. It does not connect.
 func (c *Connector) ValidateOffline(config map[string]string) map[string][]string {

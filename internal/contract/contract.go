@@ -1,0 +1,121 @@
+// Package contract names the optional methods between the worker and its plugins. The caller of such a method finds it
+// with a type assertion, so a misspelt one would do nothing. Each implementation therefore asserts its set at compile
+// time:
+//
+//	var _ contract.SinkTask = sinkContext{}
+//
+// A new optional method joins a set here. Packages that this one imports declare the interfaces that they use.
+package contract
+
+import (
+	"context"
+	"time"
+
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/capture"
+)
+
+// Plugin is the part that all contexts share.
+type Plugin interface {
+	connectors.Context
+	connectors.Waiter
+	advice.Waiter
+}
+
+// Connector is the context of a connector.
+type Connector interface {
+	Plugin
+	connectors.ConnectorContext
+}
+
+// Task is the part that the contexts of all tasks share.
+type Task interface {
+	Plugin
+	connectors.Identified
+	capture.Publisher
+	RegisterMetrics(collect func() []connectors.Metric)
+}
+
+// SourceTask is the context of a source task.
+type SourceTask interface {
+	Task
+	connectors.SourceTaskContext
+	Connected
+	OnOffsetsStored(f func([]connectors.PartitionOffset))
+	ExactlyOnce() bool
+	StoreOffsets()
+}
+
+// buffering is the part that a sink task has both in its consumer group and in a replay.
+type buffering interface {
+	Task
+	connectors.SinkTaskContext
+	ReserveMemory(total int64) (excess int64)
+	SpillDir() string
+}
+
+// SinkTask is the context of a sink task that reads its topics.
+type SinkTask interface {
+	buffering
+	connectors.Committed
+	CommitPlans(context.Context, map[connectors.TopicPartition]connectors.Plan) map[connectors.TopicPartition]error
+	StoredPlan(connectors.TopicPartition) (connectors.Plan, bool)
+	Position(connectors.TopicPartition) int64
+	EndOffsets(context.Context, []connectors.TopicPartition) (map[connectors.TopicPartition]int64, error)
+	Closing(connectors.TopicPartition) bool
+	CommitInterval() (time.Duration, bool)
+	Wake()
+}
+
+// ReplayTask is the context of a sink task that replays dead-letter records.
+type ReplayTask interface {
+	buffering
+	connectors.Replay
+	ReplayID() string
+}
+
+// WorkerConnector is a [Connector] with the methods that depend on a node, which package connectortest lacks.
+type WorkerConnector interface {
+	Connector
+	Installed
+	DirectorySharer
+}
+
+// WorkerSourceTask is the same for a [SourceTask].
+type WorkerSourceTask interface {
+	SourceTask
+	connectors.Transactional
+	Installed
+	CommitTimer
+}
+
+// WorkerSinkTask is the same for a [SinkTask].
+type WorkerSinkTask interface {
+	SinkTask
+	connectors.ConsumerGroup
+}
+
+// Connected is a context that knows the task's Kafka cluster.
+type Connected interface {
+	// KafkaConnection returns the properties with which the task's producer selects the cluster and logs in. The
+	// caller must not change them.
+	KafkaConnection() map[string]string
+}
+
+// Installed is a context that knows the jars of its node.
+type Installed interface {
+	// InstalledVersion returns the version of the connector's class on plugin.path, or "".
+	InstalledVersion() string
+}
+
+// DirectorySharer is a context that knows the versions of the cluster's nodes.
+type DirectorySharer interface {
+	// CanShareDirectories reports whether the file sources of every node can list a directory in their tasks.
+	CanShareDirectories() bool
+}
+
+// CommitTimer is a context that starts the trace of a batch at the time of a database's commit.
+type CommitTimer interface {
+	CommittedAt(time.Time)
+}

@@ -1,0 +1,27 @@
+package contract
+
+// OfflineValidator is a built-in connector that can check a configuration without contacting any server.
+type OfflineValidator interface {
+	// ValidateOffline returns errors by setting.
+	ValidateOffline(config map[string]string) map[string][]string
+}
+
+// Warner is a built-in connector that can find probable mistakes in a valid configuration.
+type Warner interface {
+	// Warnings returns messages that each begin with the name of a setting. It contacts no server.
+	Warnings(config map[string]string) []string
+}
+
+// JarReplacement is a built-in connector whose valid settings depend on the installed jar that it replaces.
+type JarReplacement interface {
+	// ValidateReplacing returns errors by setting, or nil. jar is the jar's version, or "" if there is none.
+	ValidateReplacing(jar string, config map[string]string) map[string][]string
+}
+
+// NullableSupport is the connector of a jar, whose responses about exactly-once delivery can be null.
+type NullableSupport interface {
+	// Silent reports whether exactlyOnceSupport returns null.
+	Silent(config map[string]string) bool
+	// SilentOnBoundaries reports whether canDefineTransactionBoundaries returns null.
+	SilentOnBoundaries(config map[string]string) bool
+}
