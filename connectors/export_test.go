@@ -16,4 +16,5 @@ type OptionalMethods interface {
 	memoryReserver
 	spillLocator
 	replayIdentifier
+	riskRecorder
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // collectTimeout bounds the collection of one task's own metrics.
@@ -19,6 +20,7 @@ const collectTimeout = time.Second
 // use.
 type Published struct {
 	Board capture.Board
+	Risks finding.Risks
 
 	stuck atomic.Bool // a collection has not returned in time, and is still running
 

@@ -13,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // Listener is notified of a task's states. The task's actor calls it, so it must not block.
@@ -41,6 +42,8 @@ type Common struct {
 	Metrics  *stats.Metrics
 	History  *stats.History
 	Tap      *pipeline.Tap // nil: none
+	// Losses records the task's losses. No offset is stored or committed before it has stored them.
+	Losses *finding.Recorder
 	// Lease is checked before each put, produce and commit; nil: the task may always write. See [ErrLease].
 	Lease *lease.Permit
 	// LeaseCause, if not nil, returns why the node has no lease, in more detail than Lease does.

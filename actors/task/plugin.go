@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
 	"github.com/troupeio/troupe/internal/contract"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // Plugin is the life cycle of a task's plugin in one run. It keeps calls from overlapping: after a call was
@@ -129,6 +130,7 @@ func (p *Plugin) Wait() {
 
 // PluginContext implements the methods that the contexts of source and sink tasks share.
 type PluginContext struct {
+	*finding.Recorder
 	id         connectors.TaskID
 	log        *slog.Logger
 	goroutines *supervise.Goroutines
@@ -146,7 +148,7 @@ func NewPluginContext(ctx context.Context, c *Common, failed func(error)) *Plugi
 
 func newPluginContext(ctx context.Context, c *Common, waits *Waits, failed func(error)) *PluginContext {
 	goroutines := supervise.NewGoroutines(ctx, c.Log, &c.Metrics.Goroutines, failed)
-	return &PluginContext{id: c.ID, log: c.Log, goroutines: goroutines, waits: waits}
+	return &PluginContext{Recorder: c.Losses, id: c.ID, log: c.Log, goroutines: goroutines, waits: waits}
 }
 
 // TaskID implements [connectors.Identified].
@@ -169,6 +171,11 @@ func (c *PluginContext) WaitingWithAdvice(reason string, a advice.Advice) {
 // RegisterMetrics serves [connectors.RegisterMetrics].
 func (c *PluginContext) RegisterMetrics(collect func() []connectors.Metric) {
 	c.published.Register(collect)
+}
+
+// SetRisks serves [connectors.SetRisks].
+func (c *PluginContext) SetRisks(check string, risks []connectors.Finding) {
+	c.published.Risks.Set(c.log, check, risks)
 }
 
 // Capture serves the functions of package [capture].

@@ -369,7 +369,7 @@ func (r *connRun) run() error {
 	defer begun()
 	slow := time.AfterFunc(slowStart, func() { r.report(connSlow{}) })
 	err = r.call("starting the connector", func(ctx context.Context) error {
-		return plugin.Start(ctx, connectorContext{r}, config)
+		return plugin.Start(ctx, r.pluginContext(), config)
 	})
 	slow.Stop()
 	if err != nil {

@@ -9,10 +9,18 @@ import (
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/contract"
 	"github.com/troupeio/troupe/internal/errtext"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // connectorContext is what the plugin is given.
-type connectorContext struct{ r *connRun }
+type connectorContext struct {
+	*finding.Recorder
+	r *connRun
+}
+
+func (r *connRun) pluginContext() connectorContext {
+	return connectorContext{r.k.w.Findings.Recorder(connectors.TaskID{Connector: r.k.name, Task: -1}, r.k.log), r}
+}
 
 var _ contract.WorkerConnector = connectorContext{}
 

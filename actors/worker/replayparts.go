@@ -35,6 +35,7 @@ func (w *Worker) newReplay(ctx context.Context, want Replay) (replays, error) {
 		Metrics: info.Metrics, Lease: w.Lease.Permit(want.ID, want.Config.Member, want.Config.Epoch),
 		Grace: w.Grace, CallTimeout: w.CallTimeout, Budget: w.Budget,
 		Throttle: flow.NewThrottle()} // of its own: nothing is read by it
+	common.Losses = w.Findings.Recorder(want.ID, common.Log)
 	b := &builder{w: w, id: want.ID, want: want.Config, info: info, plugin: p, common: common}
 	if p.Kind == connectors.SourceKind {
 		parts, err := b.sourceReplay(ctx)

@@ -57,6 +57,7 @@ func (w *Worker) taskProps(id connectors.TaskID, want WantedTask, throttle *flow
 	w.Totals.TaskStarts.Add(1)
 	b := &builder{w: w, id: id, want: want, info: info, plugin: p, reload: reload}
 	common.LeaseCause, common.CarriedRestarts = w.LeaseCause, w.placesOf(id.Connector, want.Connector).restartsOf(id.Task)
+	common.Losses = w.Findings.Recorder(id, log)
 	common.Explain, common.Suspect = b.unresolved.explain, b.unresolved.cause
 	b.common = common
 	if ok && p.Kind == connectors.SinkKind {

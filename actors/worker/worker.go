@@ -20,6 +20,7 @@ import (
 	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/clientplugin"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/preview"
 )
 
@@ -64,6 +65,8 @@ type Config struct {
 	// stood; nil: none.
 	Unresolved func(config, resolved map[string]string) []string
 	Listener   Listener
+	// Findings keeps the losses of connectors; nil: they are only logged.
+	Findings *finding.Keeper
 	// ProtectedTopics are topics that a task may use only if its configuration names them.
 	ProtectedTopics []string
 	// ClientPlugins runs the interceptors and partitioners of tasks' clients; nil: no jar could hold one.

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -111,16 +110,11 @@ func (h local) captureReport(t *worker.TaskInfo) *capture.Report {
 	return report
 }
 
-// hideAdvice removes the values of config providers. The user must supply the settings that would contain one.
+// hideAdvice removes the values of config providers.
 func (h local) hideAdvice(a advice.Advice) advice.Advice {
 	a.Cures = slices.Clone(a.Cures)
 	for i, c := range a.Cures {
-		a.Cures[i].Text = h.hide(c.Text)
-		for _, value := range c.Settings {
-			if h.hide(value) != value {
-				a.Cures[i] = advice.Edit(h.hide(c.Text), slices.Sorted(maps.Keys(c.Settings))...)
-			}
-		}
+		a.Cures[i] = c.Hide(h.hide)
 	}
 	return a
 }

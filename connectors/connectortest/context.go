@@ -19,6 +19,7 @@ import (
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
 	"github.com/troupeio/troupe/internal/contract"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // Context is the context of a connector and of a source task; [Context.Sink] returns the context of a sink task. It
@@ -50,6 +51,8 @@ type Context struct {
 	goroutines sync.WaitGroup
 	log        *slog.Logger
 	board      capture.Board
+	losses     *finding.Recorder
+	risks      finding.Risks
 	notifying  sync.Mutex // serializes the calls of listeners
 
 	mu         sync.Mutex // guards the remaining fields
@@ -78,6 +81,7 @@ func NewContext(t testing.TB) *Context {
 	c.sink = newSinkState()
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	c.log = slog.New(slog.NewTextHandler(logWriter{c}, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	c.losses = finding.NewKeeper(nil, nil, c.log).Recorder(c.ID, c.log)
 	if t != nil {
 		t.Cleanup(c.Close)
 	}

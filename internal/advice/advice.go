@@ -4,6 +4,8 @@ package advice
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 )
 
@@ -39,6 +41,7 @@ const (
 	Placement           Cause = "placement"
 	NodeUnreachable     Cause = "node_unreachable"
 	Crash               Cause = "crash"
+	DataLoss            Cause = "data_loss"
 	Other               Cause = "other"
 )
 
@@ -46,7 +49,7 @@ const (
 var Causes = []Cause{None, Requested, Starting, Configuration, UnresolvedReference, Authentication, Permission, TLS,
 	Unreachable, NotFound, MissingTopic, NoMatch, NoTasks, ServerSetting, LostPosition, WrongFormat, BadRecord,
 	SchemaMismatch, Filtered, Throttled, Slow, Kafka, ConsumerGroup, DeadLetterQueue, Placement, NodeUnreachable, Crash,
-	Other}
+	DataLoss, Other}
 
 // Action is the step of a cure that a client can offer as a command or a button.
 type Action string
@@ -61,6 +64,9 @@ const (
 	ActionTap     Action = "tap"
 	ActionLogs    Action = "logs"
 	ActionNodes   Action = "nodes"
+
+	ActionSnapshot     Action = "snapshot"      // start an incremental snapshot of Tables
+	ActionResetOffsets Action = "reset_offsets" // stop the connector, reset its offsets and resume it
 )
 
 // Cure is one way to fix a problem. Following it must not lose or garble records.
@@ -71,6 +77,18 @@ type Cure struct {
 	Settings map[string]string `json:"settings,omitempty"`
 	Unset    []string          `json:"unset,omitempty"`
 	Edit     []string          `json:"edit,omitempty"`
+	Tables   []string          `json:"tables,omitempty"`
+}
+
+// Hide returns c without the secrets that hide removes. The user must supply the settings that would contain one.
+func (c Cure) Hide(hide func(string) string) Cure {
+	c.Text = hide(c.Text)
+	for _, value := range c.Settings {
+		if hide(value) != value {
+			return Edit(c.Text, slices.Sorted(maps.Keys(c.Settings))...)
+		}
+	}
+	return c
 }
 
 // Set returns a cure that can be applied unchanged. keyValues alternates between settings and their values.

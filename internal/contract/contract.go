@@ -20,6 +20,7 @@ import (
 type Plugin interface {
 	connectors.Context
 	connectors.Waiter
+	connectors.LossRecorder
 	advice.Waiter
 }
 
@@ -35,6 +36,7 @@ type Task interface {
 	connectors.Identified
 	capture.Publisher
 	RegisterMetrics(collect func() []connectors.Metric)
+	SetRisks(check string, risks []connectors.Finding)
 }
 
 // SourceTask is the context of a source task.
