@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // The arms, by the names of the command line.
@@ -54,7 +55,7 @@ func (e *env) startWorker(ctx context.Context, arm, group string, more map[strin
 	if err != nil {
 		return nil, fmt.Errorf("making the worker's directory: %w", err)
 	}
-	ports, err := kafkatest.FreePorts(1)
+	ports, err := tcptest.FreePorts(1)
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/internal/kafkaprops"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -206,7 +207,7 @@ func TestLeaderThatMoves(t *testing.T) {
 		a, b := node(t, Options{}), node(t, Options{})
 		a.do = func(ctx context.Context, what string) error {
 			if a.called.Load() < 3 {
-				return to(fmt.Sprintf("http://127.0.0.1:%d/", freePort(t)))(ctx, what)
+				return to(fmt.Sprintf("http://127.0.0.1:%d/", tcptest.FreePort(t)))(ctx, what)
 			}
 			return to(b.url)(ctx, what)
 		}
@@ -263,7 +264,7 @@ func TestNobodyCarriesItOut(t *testing.T) {
 			return to(b.url)
 		}, "Request timed out. Nothing was done: I lead no more."},
 		{"gone", func(t *testing.T) func(context.Context, string) error {
-			return to(fmt.Sprintf("http://127.0.0.1:%d/", freePort(t)))
+			return to(fmt.Sprintf("http://127.0.0.1:%d/", tcptest.FreePort(t)))
 		}, "Request timed out. Nothing was done: The node at http://127.0.0.1:"},
 		{"it would be forwarded twice", func(t *testing.T) func(context.Context, string) error {
 			b, c := node(t, Options{}), node(t, Options{})
@@ -473,8 +474,8 @@ func TestRefreshIsBounded(t *testing.T) {
 func TestForwardedUsers(t *testing.T) {
 	auth := passwordFile(t, "ann=secret")
 	ann := "Basic " + base64.StdEncoding.EncodeToString([]byte("ann:secret"))
-	b := node(t, Options{Passwords: auth, Admin: []Listener{{Scheme: "http", Host: "127.0.0.1", Port: freePort(t)}}})
-	port := freePort(t)
+	b := node(t, Options{Passwords: auth, Admin: []Listener{{Scheme: "http", Host: "127.0.0.1", Port: tcptest.FreePort(t)}}})
+	port := tcptest.FreePort(t)
 	a := node(t, Options{Passwords: auth, Admin: []Listener{{Scheme: "http", Host: "127.0.0.1", Port: port}}})
 	a.do = to(b.url)
 	if got := call(t, "PUT", a.url+"connectors/a/pause", "", "Authorization", ann); got.status != 202 {

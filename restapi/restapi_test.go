@@ -18,7 +18,7 @@ import (
 
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/connectors"
-	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // fakeHerder answers what the tests ask; anything else is a nil pointer's panic,
@@ -400,7 +400,7 @@ func TestAdminListeners(t *testing.T) {
 		return resp.StatusCode
 	}
 	s := start(t, Options{Passwords: passwordFile(t, "a=b"),
-		Admin: []Listener{{Scheme: "http", Host: "127.0.0.1", Port: freePort(t)}}})
+		Admin: []Listener{{Scheme: "http", Host: "127.0.0.1", Port: tcptest.FreePort(t)}}})
 	admin := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: s.opts.Admin[0].Port}
 	if len(s.Addrs) != 1 {
 		t.Fatalf("the admin listener counts: %v", s.Addrs)
@@ -423,15 +423,6 @@ func TestAdminListeners(t *testing.T) {
 	if got := get(s.Addrs[0], "/admin/loggers"); got != 200 {
 		t.Errorf("/admin on the main listener: %d", got)
 	}
-}
-
-func freePort(t *testing.T) int {
-	t.Helper()
-	ports, err := kafkatest.FreePorts(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return ports[0]
 }
 
 func TestPortTaken(t *testing.T) {

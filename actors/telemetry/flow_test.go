@@ -24,6 +24,7 @@ import (
 	"github.com/troupeio/troupe/actors/worker"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 // asText is a converter of strings.
@@ -93,17 +94,6 @@ func (noOffsets) Offsets(_ context.Context, ps []*data.MapValue) ([]*data.MapVal
 }
 func (noOffsets) Put(context.Context, []source.PartitionOffset) error { return nil }
 
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited too long for: %s", what)
-		}
-		time.Sleep(5 * time.Millisecond) // between two looks
-	}
-}
-
 // TestSourceToSink runs a source and a sink with one broker between them. The trace
 // of the source's batch goes on in the sink's, which would sample nothing by itself,
 // and the scrape tells what was done.
@@ -135,7 +125,7 @@ func TestSourceToSink(t *testing.T) {
 		cl, err := kgo.NewClient(addrs)
 		return &source.Parts{Task: &oneBatch{}, TaskClass: "OneBatch", Chain: &pipeline.Chain{Errors: e}, Converters: converters(e), Errors: e, Client: cl}, err
 	}}, false))
-	eventually(t, "the batch to be acknowledged", func() bool { return src.Metrics.BatchTime.Count.Load() == 1 })
+	tier.Eventually(t, "the batch to be acknowledged", func() bool { return src.Metrics.BatchTime.Count.Load() == 1 })
 
 	sinkTraces, sinkSpans := inMemory(sdktrace.ParentBased(sdktrace.NeverSample()))
 	dst := f.task("to", 0, connectors.SinkKind, "Counting")
@@ -147,7 +137,7 @@ func TestSourceToSink(t *testing.T) {
 				return kgo.NewClient(append(extra, addrs, kgo.ConsumerGroup("connect-to"), kgo.ConsumeTopics("traced"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
 			}}, nil
 	}}, false))
-	eventually(t, "all records to be put", func() bool {
+	tier.Eventually(t, "all records to be put", func() bool {
 		return n.Load() == 5 && dst.Metrics.BatchTime.Count.Load() > 0 && dst.Metrics.CommitTime.Count.Load() > 0
 	})
 
@@ -174,7 +164,7 @@ func TestSourceToSink(t *testing.T) {
 	for _, pid := range []*actor.PID{srcPID, sinkPID} {
 		sys.Root.Send(pid, task.Stop{Final: true})
 	}
-	eventually(t, "both to stop", func() bool {
+	tier.Eventually(t, "both to stop", func() bool {
 		return cfg.States.Task(src.ID) == unassigned && cfg.States.Task(dst.ID) == unassigned
 	})
 

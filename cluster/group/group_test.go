@@ -22,6 +22,7 @@ import (
 	"github.com/troupeio/troupe/cluster/clustertest"
 	"github.com/troupeio/troupe/cluster/group"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 func TestMain(m *testing.M) { os.Exit(kafkatest.Main(m)) }
@@ -80,17 +81,6 @@ func startBroker(t *testing.T, wrap func(net.Listener) net.Listener) []kgo.Opt {
 	return []kgo.Opt{kgo.SeedBrokers(server.Addr()), kgo.Dialer(client.DialContext)}
 }
 
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited too long for: %s", what)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-}
-
 func leave(t *testing.T, j *joined) {
 	t.Helper()
 	if err := j.Leave(context.Background()); err != nil {
@@ -119,7 +109,7 @@ func TestThreeNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		broker := startBroker(t, nil)
 		a, b, c := join(t, broker, "a"), join(t, broker, "b"), join(t, broker, "c")
-		eventually(t, "three in one generation", func() bool { return sees(3, a, b, c) })
+		tier.Eventually(t, "three in one generation", func() bool { return sees(3, a, b, c) })
 		var leader *joined
 		var rest []*joined
 		for _, j := range []*joined{a, b, c} {
@@ -136,7 +126,7 @@ func TestThreeNodes(t *testing.T) {
 		leave(t, leader) // another leads before it has returned
 		t.Logf("leaving took %v", time.Since(begun))
 		begun = time.Now()
-		eventually(t, "two in one generation", func() bool { return sees(2, rest...) })
+		tier.Eventually(t, "two in one generation", func() bool { return sees(2, rest...) })
 		t.Logf("the new generation stood after %v", time.Since(begun))
 		victim := rest[0].State().Member
 		if err := rest[1].Evict(t.Context(), victim, "for the test"); err != nil {
@@ -145,7 +135,7 @@ func TestThreeNodes(t *testing.T) {
 		if err := rest[1].Evict(t.Context(), victim, "again"); err != nil {
 			t.Errorf("evicting twice: %v", err)
 		}
-		eventually(t, "the evicted loses its standing and comes back", func() bool {
+		tier.Eventually(t, "the evicted loses its standing and comes back", func() bool {
 			return rest[0].State().Member != victim && sees(2, rest...)
 		})
 		for _, j := range rest {
@@ -160,11 +150,11 @@ func TestARestartedNodeTakesItsOwnPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		broker := startBroker(t, nil)
 		first := join(t, broker, "a")
-		eventually(t, "the first life is in", func() bool { return sees(1, first) })
+		tier.Eventually(t, "the first life is in", func() bool { return sees(1, first) })
 		first.Kill()
 		begun := time.Now()
 		second := join(t, broker, "a")
-		eventually(t, "the second life is in", func() bool { return sees(1, second) })
+		tier.Eventually(t, "the second life is in", func() bool { return sees(1, second) })
 		if d := time.Since(begun); d > 2*time.Second {
 			t.Errorf("it took %v", d)
 		} else {
@@ -188,7 +178,7 @@ func TestTwoOfOneName(t *testing.T) {
 		t.Fatal(err)
 	}
 	first := joinGroup(t, broker, "two-of-one-name", "a")
-	eventually(t, "the first is in", func() bool { return sees(1, first) })
+	tier.Eventually(t, "the first is in", func() bool { return sees(1, first) })
 	second := joinGroup(t, broker, "two-of-one-name", "a")
 	select {
 	case err := <-first.failed:
@@ -199,7 +189,7 @@ func TestTwoOfOneName(t *testing.T) {
 		t.Fatal("the first was not told")
 	}
 	leave(t, first)
-	eventually(t, "the second stays", func() bool { return sees(1, second) })
+	tier.Eventually(t, "the second stays", func() bool { return sees(1, second) })
 	select {
 	case err := <-second.failed:
 		t.Errorf("the second was told %v", err)
@@ -220,7 +210,7 @@ func TestKafkaConnectIsRefused(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		go cl.PollFetches(ctx)
-		eventually(t, "refused", func() bool {
+		tier.Eventually(t, "refused", func() bool {
 			_, err := group.Check(t.Context(), group.Options{Client: func(extra ...kgo.Opt) (*kgo.Client, error) {
 				return kgo.NewClient(slices.Concat(broker, extra)...)
 			}, Group: "g"})

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 // throttled is a broker's connection whose client is over its quota on requests: answers
@@ -86,8 +88,8 @@ func TestThrottledMembersKeepTheirLease(t *testing.T) {
 		const pause = time.Second
 		broker := startBroker(t, func(l net.Listener) net.Listener { return throttledListener{l, pause} })
 		a, b := join(t, broker, "a"), join(t, broker, "b")
-		eventually(t, "two in one generation", func() bool { return sees(2, a, b) })
-		eventually(t, "a second answer", func() bool {
+		tier.Eventually(t, "two in one generation", func() bool { return sees(2, a, b) })
+		tier.Eventually(t, "a second answer", func() bool {
 			return a.Lease().Left() > 6*time.Second && b.Lease().Left() > 6*time.Second
 		})
 		least := time.Hour
@@ -142,7 +144,7 @@ func TestLeaveWithoutAnswer(t *testing.T) {
 		var hangs atomic.Bool
 		broker := startBroker(t, func(l net.Listener) net.Listener { return deafListener{l, &hangs} })
 		a := join(t, broker, "a")
-		eventually(t, "it is in", func() bool { return sees(1, a) })
+		tier.Eventually(t, "it is in", func() bool { return sees(1, a) })
 		hangs.Store(true)
 		begun := time.Now()
 		if err := a.Leave(t.Context()); err == nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 // TestTaskConfigsAreWrittenOnChangeOnly: the same proposal again writes nothing; the
@@ -39,7 +40,7 @@ func TestTaskConfigsAreWrittenOnChangeOnly(t *testing.T) {
 	if _, _, err := r.PutConnector(t.Context(), "c", cfg, nil, true); err != nil {
 		t.Fatal(err)
 	}
-	r.eventually("a commit for the new converter", func() bool { return r.configs.sets("c") == 2 })
+	tier.Eventually(r.t, "a commit for the new converter", func() bool { return r.configs.sets("c") == 2 })
 	cfg = config("c", sourceClass, "abc")
 	if _, _, err := r.PutConnector(t.Context(), "c", cfg, nil, true); err != nil {
 		t.Fatal(err)
@@ -100,7 +101,7 @@ func TestStateMatrix(t *testing.T) {
 	if err := r.DeleteConnector(t.Context(), "c"); err != nil {
 		t.Fatal(err)
 	}
-	r.eventually("no status", func() bool { _, err := r.Status(t.Context(), "c"); return httpStatus(err) == 404 })
+	tier.Eventually(r.t, "no status", func() bool { _, err := r.Status(t.Context(), "c"); return httpStatus(err) == 404 })
 }
 
 // TestTaskStatuses: as many statuses as tasks, whichever way their number goes.
@@ -166,7 +167,7 @@ func TestStatusOfTaskThatIsNoMore(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, nil)
 			r.create("c", sourceClass, "a")
-			r.eventually("the task is there", func() bool { return r.w.tasks("c") == 1 })
+			tier.Eventually(r.t, "the task is there", func() bool { return r.w.tasks("c") == 1 })
 			r.recorder.TaskRunning(id)
 			r.recorder.TaskUnassigned(id)
 			if st, ok := r.statuses.Task(id); !ok || st.State != "UNASSIGNED" {
@@ -271,7 +272,7 @@ func TestRestartPlans(t *testing.T) {
 			if !slices.Equal(states, tc.states) {
 				t.Errorf("%v, want %v", states, tc.states)
 			}
-			r.eventually("restarts", func() bool {
+			tier.Eventually(r.t, "restarts", func() bool {
 				r.w.mu.Lock()
 				defer r.w.mu.Unlock()
 				return slices.Equal(r.w.restarts, tc.want)
@@ -304,7 +305,7 @@ func TestSecretsStayReferences(t *testing.T) {
 	resolved := maps.Clone(cfg)
 	resolved["topic"] = "resolved"
 	r.recorder.TaskConfigs("c", cfg, taskConfigs(resolved))
-	r.eventually("a task", func() bool { ts, err := r.Tasks(t.Context(), "c"); return err == nil && len(ts) == 1 })
+	tier.Eventually(r.t, "a task", func() bool { ts, err := r.Tasks(t.Context(), "c"); return err == nil && len(ts) == 1 })
 	info, err := r.Connector(t.Context(), "c")
 	if err != nil || !maps.Equal(info.Config, cfg) {
 		t.Errorf("%v %v", info.Config, err)
@@ -397,7 +398,7 @@ func TestStandalonePOSTDoesNotOutwaitItsConnector(t *testing.T) {
 			_, _, err := r.PutConnector(t.Context(), name, config(name, sourceClass, "a"), nil, true)
 			done <- err
 		}()
-		r.eventually(name+": written", func() bool {
+		tier.Eventually(r.t, name+": written", func() bool {
 			_, err := r.Connector(t.Context(), name)
 			return err == nil
 		})

@@ -20,6 +20,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/configprovider"
 	"github.com/troupeio/troupe/connectors/file"
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 // countingConfigs is a config store in memory that counts what is written.
@@ -250,17 +251,6 @@ func newRig(t *testing.T, change func(*Options)) *rig {
 // hung is the deadline that ends a test which makes no progress.
 const hung = time.Minute
 
-func (r *rig) eventually(what string, f func() bool) {
-	r.t.Helper()
-	until := time.Now().Add(hung)
-	for !f() {
-		if time.Now().After(until) {
-			r.t.Fatalf("%s: not so after %v", what, hung)
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
-}
-
 func config(name, class, tasks string) map[string]string {
 	return map[string]string{"name": name, "connector.class": class, "tasks.max": tasks, "file": "/f"}
 }
@@ -280,7 +270,7 @@ func (r *rig) create(name, class, tasks string, initial ...connectors.TargetStat
 // as asked of the worker.
 func (r *rig) shows(name, state string, tasks int) {
 	r.t.Helper()
-	r.eventually(name+" "+state, func() bool {
+	tier.Eventually(r.t, name+" "+state, func() bool {
 		st, err := r.Status(r.t.Context(), name)
 		info, ierr := r.Connector(r.t.Context(), name)
 		return err == nil && ierr == nil && st.Connector.State == state && len(info.Tasks) == tasks && r.w.tasks(name) == map[bool]int{true: tasks, false: 0}[state != "STOPPED"]

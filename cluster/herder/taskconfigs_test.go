@@ -3,6 +3,8 @@ package herder
 import (
 	"context"
 	"testing"
+
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 // drain waits until the connector's write queue has run what it holds, and what those writes queued.
@@ -56,7 +58,7 @@ func TestOverwrittenTaskConfigsAreRepaired(t *testing.T) {
 	if err := r.configs.MemoryConfigStore.PutTaskConfigs(t.Context(), "c", []map[string]string{{}, {}}); err != nil {
 		t.Fatal(err)
 	}
-	r.eventually("the repair", func() bool { return r.configs.Snapshot().TaskConfigs("c")[0]["file"] == "/f" })
+	tier.Eventually(r.t, "the repair", func() bool { return r.configs.Snapshot().TaskConfigs("c")[0]["file"] == "/f" })
 	r.drain("c")
 	if n := r.configs.sets("c"); n != 3 {
 		t.Errorf("%d writes, want the first, a failed repair and a repair", n)
@@ -121,10 +123,10 @@ func TestTooLargeTaskConfigsAreReported(t *testing.T) {
 	}
 	r.configs.tooLarge = true
 	r.create("c", sourceClass, "ab")
-	r.eventually("the refusal", refused)
+	tier.Eventually(r.t, "the refusal", refused)
 	r.configs.mu.Lock()
 	r.configs.tooLarge = false
 	r.configs.mu.Unlock()
 	r.shows("c", "RUNNING", 2)
-	r.eventually("the end of the refusal", func() bool { return !refused() })
+	tier.Eventually(r.t, "the end of the refusal", func() bool { return !refused() })
 }

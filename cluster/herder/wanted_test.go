@@ -7,6 +7,7 @@ import (
 	"github.com/troupeio/troupe/actors/worker"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/connectconfig"
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 // TestChangesAreToldAlone: what the worker is told for a change does not depend on how many
@@ -50,7 +51,7 @@ func TestThrottleStartsNothing(t *testing.T) {
 	}
 	for _, limit := range []string{"5", "70"} {
 		patch(connectconfig.ThrottleRecords, limit)
-		r.eventually("a throttle of "+limit, func() bool { _, _, now := look(); return now == limit })
+		tier.Eventually(r.t, "a throttle of "+limit, func() bool { _, _, now := look(); return now == limit })
 		if c, k, _ := look(); c != connector || k != task {
 			t.Errorf("a throttle of %s starts anew: the connector's version was %d and is %d, the task's was %d and is %d", limit, connector, c, task, k)
 		}
@@ -63,7 +64,7 @@ func TestThrottleStartsNothing(t *testing.T) {
 		t.Errorf("the task's version was %d and is %d after the connector made the same tasks again", task, k)
 	}
 	patch("file", "/g")
-	r.eventually("new tasks for another file", func() bool { c, k, _ := look(); return c > connector && k > task })
+	tier.Eventually(r.t, "new tasks for another file", func() bool { c, k, _ := look(); return c > connector && k > task })
 }
 
 func TestOutdatedTasksStayPausedOnResume(t *testing.T) {
@@ -80,7 +81,7 @@ func TestOutdatedTasksStayPausedOnResume(t *testing.T) {
 	expect := func(target connectors.TargetState, file string, paused bool) {
 		t.Helper()
 		var task worker.WantedTask
-		r.eventually("the worker has the change", func() bool {
+		tier.Eventually(r.t, "the worker has the change", func() bool {
 			s := r.configs.Snapshot()
 			r.w.mu.Lock()
 			defer r.w.mu.Unlock()

@@ -18,6 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 func TestTopicsAreCreatedCompacted(t *testing.T) {
@@ -146,7 +148,7 @@ func TestTopicsThatJustCameAbout(t *testing.T) {
 // TestStartWaitsForBroker has nobody listen at first.
 func TestStartWaitsForBroker(t *testing.T) {
 	t.Parallel()
-	port := freePort(t)
+	port := tcptest.FreePort(t)
 	newClient := func(extra ...kgo.Opt) (*kgo.Client, error) {
 		return kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(fmt.Sprintf("127.0.0.1:%d", port)), kgo.RetryTimeout(200 * time.Millisecond)}, extra...)...)
 	}
@@ -286,7 +288,7 @@ func TestConcurrentWriters(t *testing.T) {
 func TestOutage(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	port := freePort(t)
+	port := tcptest.FreePort(t)
 	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.DataDir(dir), kfake.Ports(port))
 	must(t, err)
 	s := startStores(t, c)
@@ -551,7 +553,7 @@ func TestRefreshesShareListings(t *testing.T) {
 	for range 50 {
 		asked.Go(func() { must(t, s.configs.Refresh(ctx)) })
 	}
-	eventually(t, "the second round", func() bool {
+	tier.Eventually(t, "the second round", func() bool {
 		s.configs.log.mu.Lock()
 		defer s.configs.log.mu.Unlock()
 		return s.configs.log.next != nil

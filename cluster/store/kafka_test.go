@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupeio/troupe/connectors"
-	"github.com/troupeio/troupe/internal/testrig/kafkatest"
 )
 
 // broker starts a fake Kafka that ends with the test.
@@ -23,14 +22,6 @@ func broker(t testing.TB, opts ...kfake.Opt) *kfake.Cluster {
 	}
 	t.Cleanup(c.Close)
 	return c
-}
-
-// freePort returns a port that the system does not assign to other sockets while no broker listens on it.
-func freePort(t testing.TB) int {
-	t.Helper()
-	ports, err := kafkatest.FreePorts(1)
-	must(t, err)
-	return ports[0]
 }
 
 func clientOf(c *kfake.Cluster) NewClient {
@@ -118,18 +109,6 @@ func (h *heard) TargetStateChanged(n string, s connectors.TargetState) { h.add("
 func (h *heard) RestartRequested(r RestartRequest)                     { h.add("restart %v", r) }
 func (h *heard) LoggerLevelSet(n, l string)                            { h.add("logger %s %s", n, l) }
 func (h *heard) SessionKeyChanged(k SessionKey)                        { h.add("key %s", k.Algorithm) }
-
-// eventually waits for a condition.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	end := time.Now().Add(time.Minute)
-	for !ok() {
-		if time.Now().After(end) {
-			t.Fatalf("%s did not come", what)
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
-}
 
 func must(t testing.TB, err error) {
 	t.Helper()

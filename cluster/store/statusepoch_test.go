@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 func of(s Status, epoch int64) Status {
@@ -98,7 +100,7 @@ func TestStatusLate(t *testing.T) {
 	if !is(one, "RUNNING") || !is(two, "RUNNING") {
 		t.Error("a late status counts")
 	}
-	eventually(t, "the owner's status again", func() bool {
+	tier.Eventually(t, "the owner's status again", func() bool {
 		must(t, two.statuses.Flush(ctx))
 		last := ""
 		at := kgo.NewOffset().AtStart()

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 func st(state, worker string, generation int) Status {
@@ -110,7 +111,7 @@ func TestStatusOfOthers(t *testing.T) {
 	}
 	// Nothing stays over what was read.
 	for _, s := range []*stores{one, two} {
-		eventually(t, "the reading back", func() bool {
+		tier.Eventually(t, "the reading back", func() bool {
 			s.statuses.mu.Lock()
 			defer s.statuses.mu.Unlock()
 			return len(s.statuses.writes) == 0

@@ -243,15 +243,6 @@ func TestOneQuestion(t *testing.T) {
 	})
 }
 
-func eventually(t *testing.T, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(2 * time.Minute); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the condition did not become true")
-		}
-	}
-}
-
 func TestFailover(t *testing.T) {
 	gone := httptest.NewServer(http.NotFoundHandler())
 	gone.Close()
@@ -421,7 +412,7 @@ func TestHangs(t *testing.T) {
 	c = clientFor(t, map[string]string{URLSetting: url})
 	failed := make(chan error, 1)
 	go func() { _, err := c.ByID(context.Background(), 1, ""); failed <- err }()
-	eventually(t, func() bool { return len(f.questions()) == 3 })
+	tier.Eventually(t, "three requests", func() bool { return len(f.questions()) == 3 })
 	c.Close()
 	if err := <-failed; !errors.Is(err, context.Canceled) || IsOutage(err) {
 		t.Errorf("after Close: %v", err)

@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/codec"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/retry"
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 func resolverFor(t *testing.T, isKey bool, compatible Compatible, props map[string]string) *Resolver {
@@ -251,7 +252,7 @@ func TestStopped(t *testing.T) {
 	r.Bind(ctx)
 	failed := make(chan error, 1)
 	go func() { _, err := r.Write("t", "", text); failed <- r.Failure("t", true, err) }()
-	eventually(t, func() bool { return len(f.questions()) == 1 })
+	tier.Eventually(t, "the request", func() bool { return len(f.questions()) == 1 })
 	stop()
 	if err := <-failed; !errors.Is(err, context.Canceled) || connectors.ClassOf(err) == connectors.Poison {
 		t.Error(err)

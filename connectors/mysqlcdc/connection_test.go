@@ -14,8 +14,8 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/mysqlcdc"
 	"github.com/troupeio/troupe/internal/capture"
-	"github.com/troupeio/troupe/internal/testrig/cdctest"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/testpki"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
@@ -158,10 +158,10 @@ func TestSameServerID(t *testing.T) {
 func TestDeadNetwork(t *testing.T) {
 	t.Parallel()
 	r := ownRig(t, dbtest.KindMariaDB)
-	proxy := cdctest.NewProxy(t, r.server.Addr())
+	proxy := tcptest.StartProxy(t, r.server.Addr())
 	r.exec("CREATE DATABASE other", "CREATE TABLE other.filler (b LONGBLOB)",
 		"CREATE USER u IDENTIFIED BY 'pw'", "GRANT SELECT, REPLICATION CLIENT, REPLICATION SLAVE ON *.* TO u")
-	task := r.stream("database.port", proxy.Port, "connect.timeout.ms", "5000", "database.user", "u",
+	task := r.stream("database.port", proxy.Port(), "connect.timeout.ms", "5000", "database.user", "u",
 		"database.password", "pw")
 	r.exec("INSERT INTO a VALUES (1, '')")
 	task.Expect("c1")

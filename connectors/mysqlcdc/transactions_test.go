@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupeio/troupe/internal/testrig/cdctest"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // bulk inserts the ids 1001 to 4000, which are more than the connector holds of a transaction.
@@ -96,11 +97,11 @@ func TestCutsWithinATransaction(t *testing.T) {
 	onMariaDB(t, func(t *testing.T, kind dbtest.Kind) {
 		r := ownRig(t, kind)
 		r.stop(r.stream())
-		proxy := cdctest.NewProxy(t, r.server.Addr())
+		proxy := tcptest.StartProxy(t, r.server.Addr())
 		if kind == dbtest.KindMySQL { // MariaDB's rows come from a second read, on a later connection
 			proxy.CutAfter(2600 << 10)
 		}
-		task := r.stream("database.port", proxy.Port, "provide.transaction.metadata", "true")
+		task := r.stream("database.port", proxy.Port(), "provide.transaction.metadata", "true")
 		proxy.CutAfter(2600 << 10)
 		r.exec(bulk, "INSERT INTO a VALUES (1, '')")
 		task.Expect("BEGIN")

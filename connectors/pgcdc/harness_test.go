@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/testrig/cdctest"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 func TestMain(m *testing.M) { os.Exit(dbtest.Main(m)) }
@@ -78,15 +79,6 @@ func (r *rig) slotField(expression string) string {
 	return r.query("SELECT " + expression + " FROM pg_replication_slots WHERE slot_name = '$slot'")
 }
 
-func (r *rig) eventually(what string, condition func() bool) {
-	r.Helper()
-	for began := time.Now(); !condition(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(began) > hangLimit {
-			r.Fatalf("waited in vain for %s", what)
-		}
-	}
-}
-
 // with returns the configuration with the given names and values.
 func (r *rig) with(settings ...string) map[string]string {
 	config := maps.Clone(r.config)
@@ -133,5 +125,5 @@ func (t running) stop() {
 	t.rig.Helper()
 	t.store()
 	t.Close()
-	t.rig.eventually("the release of the slot", func() bool { return t.rig.slotField("active") != "true" })
+	tier.Eventually(t.rig, "the release of the slot", func() bool { return t.rig.slotField("active") != "true" })
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 func offsetLSN(offset *data.MapValue, key string) string {
@@ -22,7 +23,7 @@ func TestOnlyStoredOffsetsAreConfirmed(t *testing.T) {
 	r.exec("INSERT INTO a VALUES (1)", "INSERT INTO a VALUES (2)", "INSERT INTO a VALUES (3)")
 	records := task.Take(3)
 	third := offsetLSN(records[2].SourceOffset.Map(), "lsn")
-	r.eventually("a status after the records", func() bool {
+	tier.Eventually(r, "a status after the records", func() bool {
 		return r.slotField("(SELECT write_lsn - '0/0' > "+third+" FROM pg_stat_replication WHERE pid = active_pid)") ==
 			"true"
 	})
@@ -30,7 +31,7 @@ func TestOnlyStoredOffsetsAreConfirmed(t *testing.T) {
 		t.Fatalf("the slot moved from %s to %s although no offset is stored", first, now)
 	}
 	task.Context.Commit(records[:2])
-	r.eventually("the confirmation", func() bool { return r.slotField(confirmed) != first })
+	tier.Eventually(r, "the confirmation", func() bool { return r.slotField(confirmed) != first })
 	r.offset = task.Context.Stored(partition)
 	if got, want := r.slotField(confirmed), offsetLSN(r.offset, "lsn_commit"); got != want {
 		t.Errorf("the slot is at %s, but the stored offset has lsn_commit %s", got, want)
@@ -134,7 +135,7 @@ func TestSlotReplacedBehindDebeziumsOffset(t *testing.T) {
 func TestSlotInvalidatedAndServerRestored(t *testing.T) {
 	r := gapRig(ownRig(t))
 	r.exec("ALTER SYSTEM SET max_slot_wal_keep_size = 0", "SELECT pg_reload_conf()")
-	r.eventually("the invalidation", func() bool {
+	tier.Eventually(r, "the invalidation", func() bool {
 		r.exec("CREATE TABLE x ()", "DROP TABLE x", "SELECT pg_switch_wal()", "CHECKPOINT")
 		return r.slotField("wal_status") == "lost"
 	})

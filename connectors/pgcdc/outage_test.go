@@ -7,16 +7,18 @@ import (
 
 	"github.com/troupeio/troupe/internal/testrig/cdctest"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/testpki"
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 func TestCutWithinATransaction(t *testing.T) {
 	r := newRig(t)
-	p := cdctest.NewProxy(t, r.server.Addr())
+	p := tcptest.StartProxy(t, r.server.Addr())
 	// A connection gets further only if it carries more than the one before, since the server sends the
 	// transaction from its beginning.
 	p.CutAfter(100 << 10)
-	task := r.start("database.port", p.Port).streaming()
+	task := r.start("database.port", p.Port()).streaming()
 	const rows = 5000
 	r.exec("INSERT INTO a SELECT generate_series(1, 5000)")
 	task.Until("all rows", func() bool {
@@ -36,8 +38,8 @@ func TestCutWithinATransaction(t *testing.T) {
 
 func TestDeadNetwork(t *testing.T) {
 	r := newRig(t)
-	p := cdctest.NewProxy(t, r.server.Addr())
-	task := r.start("database.port", p.Port, "driver.options", "-c wal_sender_timeout=5s").streaming()
+	p := tcptest.StartProxy(t, r.server.Addr())
+	task := r.start("database.port", p.Port(), "driver.options", "-c wal_sender_timeout=5s").streaming()
 	p.Silence()
 	r.exec("INSERT INTO a VALUES (1)")
 	task.expect("c1")
@@ -51,10 +53,10 @@ func TestPausedTaskSendsStatuses(t *testing.T) {
 		return r.slotField("(SELECT " + expression + " FROM pg_stat_replication WHERE pid = active_pid)")
 	}
 	end := r.query("SELECT pg_current_wal_flush_lsn()")
-	r.eventually("the server to send the rows", func() bool { return sender("sent_lsn >= '"+end+"'") == "true" })
+	tier.Eventually(r, "the server to send the rows", func() bool { return sender("sent_lsn >= '"+end+"'") == "true" })
 	for range 10 {
 		last := sender("reply_time")
-		r.eventually("another status", func() bool { return sender("reply_time") != last })
+		tier.Eventually(r, "another status", func() bool { return sender("reply_time") != last })
 	}
 	if task.Take(3000); task.Context.Logged("Streaming changes") != 1 {
 		t.Error("the task has reconnected")
@@ -103,7 +105,7 @@ func TestSlotCreationNamesItsBlocker(t *testing.T) {
 	task := r.start("snapshot.mode", "initial")
 	task.Waits("waits for the transaction of process " + pid)
 	task.Close()
-	r.eventually("the end of the slot's creation", func() bool { return r.slotField("1") == "" })
+	tier.Eventually(r, "the end of the slot's creation", func() bool { return r.slotField("1") == "" })
 	task = r.start("snapshot.mode", "initial")
 	task.Waits("process " + pid)
 	if err := tx.Commit(); err != nil {
@@ -120,9 +122,9 @@ func TestSeveralHostsAndEnvironment(t *testing.T) {
 		"PGSSLMODE": "verify-full", "PGOPTIONS": "-c no_such_setting=1", "PGTZ": "Asia/Tokyo"} {
 		t.Setenv(name, value)
 	}
-	closed := cdctest.NewProxy(t, r.server.Addr())
+	closed := tcptest.StartProxy(t, r.server.Addr())
 	closed.CutAfter(1)
-	r.start("database.hostname", "127.0.0.1:"+closed.Port+",127.0.0.1").streaming()
+	r.start("database.hostname", "127.0.0.1:"+closed.Port()+",127.0.0.1").streaming()
 }
 
 func TestLargeRow(t *testing.T) {
@@ -149,7 +151,7 @@ func TestStreamOverTLS(t *testing.T) {
 	}
 	r.exec("CREATE ROLE client LOGIN SUPERUSER", "ALTER SYSTEM SET ssl = on",
 		"ALTER SYSTEM SET ssl_ca_file = 'root.crt'", "SELECT pg_reload_conf()")
-	r.eventually("the reload", func() bool { return r.query("SELECT current_setting('ssl')") == "on" })
+	tier.Eventually(r, "the reload", func() bool { return r.query("SELECT current_setting('ssl')") == "on" })
 	key, _ := pem.Decode([]byte(client.KeyPEM()))
 	dir := t.TempDir()
 	r.config = r.with("database.user", "client", "database.sslmode", "verify-ca",

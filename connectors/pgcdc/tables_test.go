@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/testrig/cdctest"
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 func TestDefaultsWithQuotedIdentifiers(t *testing.T) {
@@ -79,7 +80,7 @@ func TestTextThatIsNotUTF8(t *testing.T) {
 	ascii.URL += "_ascii"
 	r.exec("CREATE DATABASE " + ascii.Name + " ENCODING 'SQL_ASCII' LOCALE 'C' TEMPLATE template0")
 	t.Cleanup(func() {
-		r.eventually("the release of the slot", func() bool {
+		tier.Eventually(r, "the release of the slot", func() bool {
 			_, err := r.db.Exec("DROP DATABASE " + ascii.Name + " WITH (FORCE)")
 			return err == nil
 		})

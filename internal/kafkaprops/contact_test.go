@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupeio/troupe/internal/testrig/kafkatest"
 	"github.com/troupeio/troupe/internal/testrig/strictbroker"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // hangsUp answers a client's greetings like any listener, and nothing else.
@@ -42,7 +42,7 @@ func hangsUp(t *testing.T) string {
 // and the setting, however often the client tries; and it is forgotten once it answers.
 func TestContact(t *testing.T) {
 	t.Parallel()
-	ports, err := kafkatest.FreePorts(1)
+	ports, err := tcptest.FreePorts(1)
 	if err != nil {
 		t.Fatal(err)
 	}

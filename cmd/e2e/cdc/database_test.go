@@ -4,14 +4,13 @@ import (
 	"database/sql"
 	"fmt"
 	"io"
-	"net"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 var classes = map[dbtest.Kind]string{
@@ -145,22 +144,16 @@ func (db *database) purge() {
 
 // link is a proxy between the connector and the database.
 type link struct {
-	*harness.Proxy
+	*tcptest.Proxy
 	limited atomic.Bool
 	budget  atomic.Int64 // the bytes that still pass while it is limited
 }
 
 func newLink(t *testing.T, to *dbtest.Server) *link {
-	l := &link{Proxy: &harness.Proxy{T: t, Addr: "127.0.0.1:" + strconv.Itoa(harness.FreePort(t)), To: to.Addr()}}
+	l := &link{Proxy: tcptest.NewProxy(t, to.Addr())}
 	l.Through = func(w io.Writer) io.Writer { return limitedWriter{l, w} }
 	l.Open()
-	t.Cleanup(l.Cut)
 	return l
-}
-
-func (l *link) port() string {
-	_, port, _ := net.SplitHostPort(l.Addr) // newLink has built it
-	return port
 }
 
 // breakAfter makes the link drop all data after this many more bytes.

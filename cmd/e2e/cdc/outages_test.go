@@ -40,7 +40,7 @@ func TestDatabaseOutages(t *testing.T) {
 	onEach(t, allServers, func(t *testing.T, kind dbtest.Kind) {
 		db := startDatabase(t, kind)
 		l := newLink(t, db.server)
-		p := newPipeline(db, startNode(t, true), 1000, "database.port", l.port())
+		p := newPipeline(db, startNode(t, true), 1000, "database.port", l.Port())
 		p.run()
 		restart := func() {
 			start := time.Now()
@@ -95,7 +95,7 @@ func TestFailover(t *testing.T) {
 			replica = db.server.Replica(t, "--binlog-row-event-max-size=1024")
 		}
 		l := newLink(t, db.server)
-		p := newPipeline(db, startNode(t, true), 1000, append(settings, "database.port", l.port())...)
+		p := newPipeline(db, startNode(t, true), 1000, append(settings, "database.port", l.Port())...)
 		p.run()
 		if db.isPostgres() {
 			p.synchronizeSlot(replica)

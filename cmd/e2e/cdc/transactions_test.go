@@ -22,7 +22,7 @@ func TestTransactionBoundaries(t *testing.T) {
 	onEach(t, sized(allServers[:2], allServers), func(t *testing.T, kind dbtest.Kind) {
 		db := startDatabase(t, kind)
 		l := newLink(t, db.server)
-		p := newPipeline(db, startNode(t, true), 1000, "database.port", l.port(), "transaction.boundary", "connector")
+		p := newPipeline(db, startNode(t, true), 1000, "database.port", l.Port(), "transaction.boundary", "connector")
 		p.run()
 		for _, kill := range []bool{false, true} {
 			if p.breakInTransaction(l); kill {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 	"github.com/troupeio/troupe/internal/testrig/watch"
 )
@@ -295,7 +296,7 @@ func lastLine(log string) string {
 func TestClusterRefusesKafkaConnect(t *testing.T) {
 	harness.Parallel(t)
 	c := harness.NewCluster(t, 1)
-	dir, port := t.TempDir(), harness.FreePort(t)
+	dir, port := t.TempDir(), tcptest.FreePort(t)
 	props := kafkatest.ConnectWorkerProperties(c.Addr, c.Group, dir, port, false)
 	props["plugin.path"] = kafkatest.FilePlugins(t)
 	file := filepath.Join(dir, "worker.properties")

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // TestManage is a session of the command line with a cluster.
@@ -44,7 +45,7 @@ value.converter: org.apache.kafka.connect.storage.StringConverter
 	harness.AppendLines(t, filepath.Join(dir, "in"), "one", "two", "three")
 
 	// Nothing listens on the first address, so the command uses the second.
-	urls := fmt.Sprintf("127.0.0.1:%d,%s", harness.FreePort(t), c.Nodes[0].URL)
+	urls := fmt.Sprintf("127.0.0.1:%d,%s", tcptest.FreePort(t), c.Nodes[0].URL)
 	env := []string{"TROUPE_URL=" + urls, "XDG_CONFIG_HOME=" + dir, "HOME=" + dir}
 	run := func(code int, want string, args ...string) string {
 		t.Helper()

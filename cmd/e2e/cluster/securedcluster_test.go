@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // securedCluster has three nodes with TLS, roles and an audit log. The user of each role has the role's name.
@@ -44,7 +45,7 @@ func startSecured(t *testing.T) *securedCluster {
 	for _, n := range s.Nodes {
 		// Nodes and users call the HTTPS listener. The harness watches the nodes through the other one.
 		_, plain, _ := strings.Cut(n.Props["listeners"], "://")
-		secure[n] = fmt.Sprintf("https://127.0.0.1:%d", harness.FreePort(t))
+		secure[n] = fmt.Sprintf("https://127.0.0.1:%d", tcptest.FreePort(t))
 		n.Props = harness.With(n.Props, "listeners", secure[n]+",http://"+plain, "rest.advertised.listener", "https",
 			"rest.advertised.host.name", "127.0.0.1", "rest.ui.enable", "true",
 			"listeners.https.ssl.keystore.type", "PEM", "listeners.https.ssl.keystore.location", certificate+".key",

@@ -8,11 +8,11 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // offers is what a build offers to programs that were written for it.
@@ -103,8 +103,8 @@ func offersNow(t *testing.T) offers {
 	dir := t.TempDir()
 	in, out := filepath.Join(dir, "in.txt"), filepath.Join(dir, "out.txt")
 	harness.AppendLines(t, in, "a")
-	rest := "127.0.0.1:" + strconv.Itoa(harness.FreePort(t))
-	args := []string{"dev", "--ephemeral", "--kafka", "127.0.0.1:" + strconv.Itoa(harness.FreePort(t)), "--registry", "127.0.0.1:0", "--rest", rest}
+	rest := tcptest.FreeAddr(t)
+	args := []string{"dev", "--ephemeral", "--kafka", tcptest.FreeAddr(t), "--registry", "127.0.0.1:0", "--rest", rest}
 	for name, config := range map[string]map[string]string{"source": harness.FileSource("source", in, "lines"), "sink": harness.FileSink("sink", out, "lines")} {
 		b, err := json.Marshal(map[string]any{"name": name, "config": config})
 		if err != nil {

@@ -30,6 +30,7 @@ import (
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/golden"
 	"github.com/troupeio/troupe/internal/testrig/golden/validation"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // restRow is one line of rest.jsonl.
@@ -159,7 +160,7 @@ func goldenBroker(t testing.TB) *devbroker.Broker {
 
 func startGoldenNode(t testing.TB, broker *devbroker.Broker, mode workerconfig.Mode, extra map[string]string) *goldenNode {
 	t.Helper()
-	props := dev.Properties(broker.Addr(), fmt.Sprintf("127.0.0.1:%d", harness.FreePort(t)))
+	props := dev.Properties(broker.Addr(), tcptest.FreeAddr(t))
 	props["group.id"] = "golden"
 	props["offset.flush.interval.ms"] = "1000"
 	maps.Copy(props, harness.Pairs(patientSettings()))

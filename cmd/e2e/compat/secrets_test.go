@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/cluster/workerconfig"
 	"github.com/troupeio/troupe/cmd/dev"
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // TestSecretsStayBehindTheirReferences gives a password by a config provider to
@@ -28,7 +29,7 @@ func TestSecretsStayBehindTheirReferences(t *testing.T) {
 			}
 			ref := "${file:" + vault + ":pw}"
 			broker := goldenBroker(t)
-			props := dev.Properties(broker.Addr(), fmt.Sprintf("127.0.0.1:%d", harness.FreePort(t)))
+			props := dev.Properties(broker.Addr(), tcptest.FreeAddr(t))
 			props["config.providers"], props["config.providers.file.class"] = "file", "org.apache.kafka.common.config.provider.FileConfigProvider"
 			props["producer.ssl.truststore.password"], props["unknown.setting"] = ref, ref
 			props["offset.storage.file.filename"] = filepath.Join(dir, "offsets")

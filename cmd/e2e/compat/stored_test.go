@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -20,6 +19,7 @@ import (
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/codec/properties"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/restapi"
 )
 
@@ -90,7 +90,7 @@ type storedSystem struct {
 }
 
 func openStored(t *testing.T, archive string, format storedFormat) *storedSystem {
-	freeAddr := func() string { return "127.0.0.1:" + strconv.Itoa(harness.FreePort(t)) }
+	freeAddr := func() string { return tcptest.FreeAddr(t) }
 	s := &storedSystem{t: t, format: format, dir: t.TempDir(), kafka: freeAddr()}
 	s.readExpected(filepath.Join(filepath.Dir(archive), "expected.json"))
 	harness.Unpack(t, archive, s.dir)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // counterClass is a connector of a jar, and Troupe isn't told where the jars are that it needs.
@@ -44,7 +45,7 @@ type takeover struct {
 // and values.
 func newTakeover(t *testing.T, addr string, extra ...string) *takeover {
 	t.Helper()
-	dir, port, name := t.TempDir(), harness.FreePort(t), harness.Unique("takeover")
+	dir, port, name := t.TempDir(), tcptest.FreePort(t), harness.Unique("takeover")
 	v := &takeover{
 		Takeover: &harness.Takeover{T: t, Addr: addr, Name: name, File: filepath.Join(dir, "worker.properties"),
 			URL: fmt.Sprintf("http://127.0.0.1:%d", port)},

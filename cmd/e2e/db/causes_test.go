@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // TestCausesOfDatabases breaks the login, the secret and the table of running connectors. The first line of each
@@ -37,7 +38,7 @@ func TestCausesOfDatabases(t *testing.T) {
 	t.Cleanup(func() { execute("DROP OWNED BY " + user + "; DROP ROLE " + user) })
 	keep("user=" + user)
 	w := harness.Launch(t, "standalone", harness.With(
-		kafkatest.ConnectWorkerProperties(addr, "", dir, harness.FreePort(t), true), "config.providers", "file",
+		kafkatest.ConnectWorkerProperties(addr, "", dir, tcptest.FreePort(t), true), "config.providers", "file",
 		"config.providers.file.class", "org.apache.kafka.common.config.provider.FileConfigProvider"))
 	w.WaitReady()
 	prefix := harness.Unique("causes")

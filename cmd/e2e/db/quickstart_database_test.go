@@ -5,11 +5,11 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -35,7 +35,7 @@ func TestQuickStartDatabase(t *testing.T) {
 					tier.Missing(t, fmt.Errorf("install the package %s: %w", name, err))
 				}
 			}
-			dir, kafka := t.TempDir(), "127.0.0.1:"+strconv.Itoa(harness.FreePort(t))
+			dir, kafka := t.TempDir(), tcptest.FreeAddr(t)
 			p := harness.RunTroupe(t, nil, "dev", "--data", dir, "--kafka", kafka, "--rest", "127.0.0.1:0", "--registry", "127.0.0.1:0")
 			p.WaitLog("Ctrl-C stops it")
 			shell := func(commands string) string {

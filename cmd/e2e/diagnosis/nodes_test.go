@@ -15,6 +15,7 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/restapi"
 )
 
@@ -39,7 +40,7 @@ func TestNodesDistrustEachOther(t *testing.T) {
 		"listeners.https.ssl.keystore.location", selfSigned(t))
 	for _, n := range c.Nodes {
 		plain := n.Props["listeners"] // for the test's own requests
-		n.Props["listeners"] += fmt.Sprintf(",https://127.0.0.1:%d", harness.FreePort(t))
+		n.Props["listeners"] += fmt.Sprintf(",https://127.0.0.1:%d", tcptest.FreePort(t))
 		n.Props["node.labels"] = "id=" + n.ID
 		n.Launch()
 		n.URL = plain

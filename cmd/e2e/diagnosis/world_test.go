@@ -16,6 +16,7 @@ import (
 	"github.com/troupeio/troupe/cmd/dev/devregistry"
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // password is the password of the database users. No tool may print it.
@@ -38,7 +39,7 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	w := &world{root: t, dir: t.TempDir(), prefix: harness.Unique("d"), listings: make(map[string]string),
-		closed: fmt.Sprintf("127.0.0.1:%d", harness.FreePort(t)), postgres: startPostgres(t)}
+		closed: tcptest.FreeAddr(t), postgres: startPostgres(t)}
 	w.db = w.postgres.Open(t)
 	registry, err := devregistry.Start(t.Context(), devregistry.Options{Addr: "127.0.0.1:0"})
 	must(t, err)

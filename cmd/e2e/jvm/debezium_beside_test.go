@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -49,7 +50,7 @@ func apart(a, b string) (string, string) {
 
 // keepsWhatKafkaLacks cuts a broker off while something changes, which the database may not
 // forget before it is in Kafka.
-func (c *captureDB) keepsWhatKafkaLacks(slot string, broker *harness.Proxy, change func()) {
+func (c *captureDB) keepsWhatKafkaLacks(slot string, broker *tcptest.Proxy, change func()) {
 	c.t.Helper()
 	broker.Cut()
 	var lsn string

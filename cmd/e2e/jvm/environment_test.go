@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // TestEnvironmentOfTheOldWorker starts a worker as a container would: from variables alone, with plugins and their
@@ -22,7 +23,7 @@ func TestEnvironmentOfTheOldWorker(t *testing.T) {
 		"CONNECT_LOG4J_ROOT_LOGLEVEL=WARN", "KAFKA_HEAP_OPTS=-Xms3G",
 		fmt.Sprintf("KAFKA_OPTS=-Dcom.sun.management.jmxremote.host=127.0.0.1 -Dcom.sun.management.jmxremote.port=%d "+
 			"-Dcom.sun.management.jmxremote.authenticate=false -Dcom.sun.management.jmxremote.ssl=false",
-			harness.FreePort(t))}
+			tcptest.FreePort(t))}
 	for name, value := range props {
 		env = append(env, "CONNECT_"+strings.ToUpper(strings.ReplaceAll(name, ".", "_"))+"="+value)
 	}

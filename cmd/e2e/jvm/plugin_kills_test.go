@@ -15,6 +15,7 @@ import (
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -174,17 +175,13 @@ func back(after time.Duration, end func()) string {
 }
 
 // proxyOf stands before a port.
-func proxyOf(t *testing.T, port int) *harness.Proxy {
+func proxyOf(t *testing.T, port int) *tcptest.Proxy {
 	t.Helper()
-	p := &harness.Proxy{T: t, Addr: "127.0.0.1:" + strconv.Itoa(harness.FreePort(t)), To: "127.0.0.1:" + strconv.Itoa(port)}
-	p.Open()
-	t.Cleanup(p.Cut)
-	return p
+	return tcptest.StartProxy(t, "127.0.0.1:"+strconv.Itoa(port))
 }
 
-func port(p *harness.Proxy) int {
-	_, port, _ := strings.Cut(p.Addr, ":")
-	n, _ := strconv.Atoi(port)
+func port(p *tcptest.Proxy) int {
+	n, _ := strconv.Atoi(p.Port())
 	return n
 }
 

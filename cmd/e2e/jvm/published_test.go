@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -86,7 +87,7 @@ func TestPublished(t *testing.T) {
 				harness.CreateTopic(t, addr, config["topics"], 1)
 			}
 			for k, v := range p.config {
-				config[k] = strings.NewReplacer("PORT", strconv.Itoa(harness.FreePort(t)), "KAFKA", addr).Replace(v)
+				config[k] = strings.NewReplacer("PORT", strconv.Itoa(tcptest.FreePort(t)), "KAFKA", addr).Replace(v)
 			}
 			found := validationErrors(t, patiently(w, "PUT", "/connector-plugins/"+p.class+"/config/validate", config))
 			if p.refused == "" && found != "" || !strings.Contains(found, p.refused) {

@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 const (
@@ -36,7 +37,7 @@ config: {connector.class: ` + harness.NumbersClass + `, topic: %[1]s-java, count
 // TestDeb follows docs/install.md under real systemd, and then upgrades and removes the package.
 func TestDeb(t *testing.T) {
 	m := bootMachine(t)
-	broker, port, topic := kafkatest.Shared(t).Addr(), harness.FreePort(t), harness.Unique("deb")
+	broker, port, topic := kafkatest.Shared(t).Addr(), tcptest.FreePort(t), harness.Unique("deb")
 	troupe := fmt.Sprintf("TROUPE_URL=http://127.0.0.1:%d TROUPE_USER=ana TROUPE_PASSWORD=correct-horse troupe ", port)
 
 	m.sh("dpkg --install /mnt/dist/troupe_*.deb /mnt/dist/troupe-kafka-jars_*.deb")

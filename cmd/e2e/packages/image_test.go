@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -78,7 +79,7 @@ func (c *container) start(t *testing.T, port int, args []string, env ...string) 
 // startWithVariables starts a worker that CONNECT_* variables configure.
 func (c *container) startWithVariables(t *testing.T, broker string, extra ...string) *harness.Worker {
 	t.Helper()
-	port := harness.FreePort(t)
+	port := tcptest.FreePort(t)
 	props := harness.DistributedProps(t, broker, append(extra, "listeners", fmt.Sprintf("http://127.0.0.1:%d", port),
 		"rest.advertised.host.name", "127.0.0.1")...)
 	var env []string
@@ -147,9 +148,9 @@ func TestKubernetesExample(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	port := harness.FreePort(t)
+	port := tcptest.FreePort(t)
 	properties := strings.NewReplacer("kafka:9092", kafkatest.Shared(t).Addr(), "=connect-", "="+harness.Unique("pod"),
-		":8083", fmt.Sprint(":", port), ":7946", fmt.Sprint(":", harness.FreePort(t))).Replace(manifests.Data["worker.properties"])
+		":8083", fmt.Sprint(":", port), ":7946", fmt.Sprint(":", tcptest.FreePort(t))).Replace(manifests.Data["worker.properties"])
 	run(t, "mkdir", c.root+"/etc/troupe", c.root+"/etc/troupe-users")
 	harness.AppendLines(t, c.root+"/etc/troupe/worker.properties", properties)
 	harness.AppendLines(t, c.root+"/etc/troupe-users/users.yaml", "# no users")

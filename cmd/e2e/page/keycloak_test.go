@@ -17,6 +17,7 @@ import (
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/browsertest"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/testidp"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
@@ -39,7 +40,7 @@ func startKeycloak(t *testing.T) keycloak {
 		tier.Missing(t, fmt.Errorf("fetching Keycloak: %w", err))
 	}
 	// Keycloak writes into its own folder.
-	home, port := t.TempDir(), harness.FreePort(t)
+	home, port := t.TempDir(), tcptest.FreePort(t)
 	dist := filepath.Join(strings.TrimSpace(string(cache)), "keycloak-"+keycloakVersion)
 	for from, to := range map[string]string{
 		dist:                             home,

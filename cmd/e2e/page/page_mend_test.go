@@ -1,7 +1,6 @@
 package page
 
 import (
-	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/browsertest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // TestPageMends breaks connectors in ten ways. The page names the cause of each, and each is mended
@@ -21,7 +21,7 @@ func TestPageMends(t *testing.T) {
 	w, topic, dir := c.Nodes[0], harness.Unique("mend"), t.TempDir()
 	harness.CreateTopic(t, c.Addr, topic, 1)
 	harness.ProduceLines(t, c.Addr, topic, "no JSON")
-	nobody := fmt.Sprintf("127.0.0.1:%d", harness.FreePort(t))
+	nobody := tcptest.FreeAddr(t)
 	const text = "org.apache.kafka.connect.storage.StringConverter"
 	broken := []struct {
 		name           string

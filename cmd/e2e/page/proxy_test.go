@@ -13,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/browsertest"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -25,7 +26,7 @@ func startNginx(t *testing.T, locations string) int {
 			tier.Missing(t, errors.New("nginx is not installed: run scripts/test-deps.sh nginx"))
 		}
 	}
-	dir, port := t.TempDir(), harness.FreePort(t)
+	dir, port := t.TempDir(), tcptest.FreePort(t)
 	conf := fmt.Sprintf(`daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
 		http {
 			access_log off; client_body_temp_path .; proxy_temp_path .;

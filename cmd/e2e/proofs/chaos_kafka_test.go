@@ -3,20 +3,20 @@
 package proofs
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // chaosKafka is the three brokers of a round. The nodes reach each broker through a proxy; the checker
 // connects directly.
 type chaosKafka struct {
 	*kafkatest.Cluster
-	proxies    map[int]*harness.Proxy // by broker id
+	proxies    map[int]*tcptest.Proxy // by broker id
 	seeds      []string               // the proxies' first addresses
 	wire       chaosWire
 	canCut     bool
@@ -24,16 +24,15 @@ type chaosKafka struct {
 	starved    map[*harness.Worker]bool // processes that ran while Kafka accepted no writes
 }
 
-func freeLoopback(t *testing.T) string { return fmt.Sprint("127.0.0.1:", harness.FreePort(t)) }
-
 func startChaosKafka(t *testing.T) *chaosKafka {
-	k := &chaosKafka{proxies: make(map[int]*harness.Proxy), starved: make(map[*harness.Worker]bool)}
+	k := &chaosKafka{proxies: make(map[int]*tcptest.Proxy), starved: make(map[*harness.Worker]bool)}
 	var o kafkatest.ClusterOptions
 	o.Hosts, k.canCut = brokerHosts(t)
 	o.Broker = func(id int) []kafkatest.Option {
 		listener, err := o.Hosts[id].FreeAddr()
 		kafkatest.Check(t, err)
-		p := &harness.Proxy{T: t, Addr: freeLoopback(t), To: listener, Through: k.wire.before}
+		p := tcptest.NewProxy(t, listener)
+		p.Through = k.wire.before
 		k.proxies[id], k.seeds = p, append(k.seeds, p.Addr)
 		return []kafkatest.Option{kafkatest.WithProxy(p.To, p.Addr),
 			kafkatest.WithProperty("transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000")}
@@ -41,7 +40,6 @@ func startChaosKafka(t *testing.T) *chaosKafka {
 	k.Cluster = kafkatest.StartCluster(t, o)
 	for _, p := range k.proxies {
 		p.Open()
-		t.Cleanup(p.Cut)
 	}
 	return k
 }
@@ -124,7 +122,7 @@ func (f *chaosFault) moveBroker() bool {
 	p := f.kafka.proxies[id]
 	p.Cut()
 	old := p.Addr
-	p.Addr = freeLoopback(p.T)
+	p.Addr = tcptest.FreeAddr(f.T)
 	b.Readdress(old, p.Addr)
 	return f.brokerOutage(id, func() {
 		p.Open()

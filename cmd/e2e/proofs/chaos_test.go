@@ -19,6 +19,7 @@ import (
 	"github.com/troupeio/troupe/cmd/dev/devregistry"
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -61,7 +62,7 @@ type chaos struct {
 	once bool
 
 	kafka    *chaosKafka
-	registry *harness.Proxy
+	registry *tcptest.Proxy
 	dir      string // of inputs and outputs
 	flows    []*chaosFlow
 	configs  map[string]map[string]string
@@ -79,9 +80,7 @@ func (c *chaos) start(t *testing.T, plugins string) {
 	}
 	server := httptest.NewServer(schemas)
 	t.Cleanup(server.Close)
-	c.registry = &harness.Proxy{T: t, Addr: freeLoopback(t), To: server.Listener.Addr().String()}
-	c.registry.Open()
-	t.Cleanup(c.registry.Cut)
+	c.registry = tcptest.StartProxy(t, server.Listener.Addr().String())
 
 	c.Cluster = &harness.Cluster{T: t, Addr: c.kafka.Bootstrap(), Group: "chaos"}
 	// one marker a transaction

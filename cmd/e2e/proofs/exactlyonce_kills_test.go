@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -197,7 +198,7 @@ func TestExactlyOnceKills(t *testing.T) {
 		t.Logf("kill %d: %s", i+1, p.name)
 		var heir *harness.Worker
 		if i%4 != 3 {
-			props["listeners"] = fmt.Sprint("http://127.0.0.1:", harness.FreePort(t))
+			props["listeners"] = fmt.Sprint("http://127.0.0.1:", tcptest.FreePort(t))
 			heir = harness.StartWorker(t, props)
 			harness.Eventually(t, func() string {
 				if view := heir.Request(200, "GET", "/cluster?units=false", nil); strings.Count(view, `"state":"running"`) != 2 {

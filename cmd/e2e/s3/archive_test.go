@@ -18,6 +18,7 @@ import (
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
 	"github.com/troupeio/troupe/internal/testrig/s3test"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 const (
@@ -109,7 +110,7 @@ func (a *archive) start(settings ...string) *harness.Worker {
 }
 
 func (a *archive) worker(settings ...string) *harness.Worker {
-	props := kafkatest.ConnectWorkerProperties(a.kafka, "", a.t.TempDir(), harness.FreePort(a.t), true)
+	props := kafkatest.ConnectWorkerProperties(a.kafka, "", a.t.TempDir(), tcptest.FreePort(a.t), true)
 	w := harness.Launch(a.t, "standalone", harness.With(props, settings...))
 	w.WaitReady()
 	return w

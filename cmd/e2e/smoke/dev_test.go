@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -25,7 +26,7 @@ import (
 func TestQuickStart(t *testing.T) {
 	dir := t.TempDir()
 	start := func(files ...string) (*harness.Command, string, schemaDesk) {
-		p := harness.RunTroupe(t, nil, append([]string{"dev", "--data", dir, "--kafka", "127.0.0.1:" + strconv.Itoa(harness.FreePort(t)), "--rest", "127.0.0.1:" + strconv.Itoa(harness.FreePort(t)), "--registry", "127.0.0.1:0"}, files...)...)
+		p := harness.RunTroupe(t, nil, append([]string{"dev", "--data", dir, "--kafka", tcptest.FreeAddr(t), "--rest", tcptest.FreeAddr(t), "--registry", "127.0.0.1:0"}, files...)...)
 		p.WaitLog("Ctrl-C stops it", "records: ")
 		m := regexp.MustCompile(`Kafka +(127\.0\.0\.1:\d+)\n(?s:.*)Registry +(http://127\.0\.0\.1:\d+)\n`).FindStringSubmatch(p.Log())
 		if m == nil {

@@ -1,19 +1,19 @@
 package smoke
 
 import (
-	"fmt"
 	"net/http"
 	"regexp"
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // TestDevChecksHost sends the requests of a web page whose host name resolves to this machine.
 func TestDevChecksHost(t *testing.T) {
-	rest := fmt.Sprint("127.0.0.1:", harness.FreePort(t))
+	rest := tcptest.FreeAddr(t)
 	p := harness.RunTroupe(t, nil, "dev", "--data", t.TempDir(), "--rest", rest, "--registry", "127.0.0.1:0",
-		"--kafka", fmt.Sprint("127.0.0.1:", harness.FreePort(t)), "--allow-host", "troupe.example")
+		"--kafka", tcptest.FreeAddr(t), "--allow-host", "troupe.example")
 	p.WaitLog("Ctrl-C stops it")
 	registry := regexp.MustCompile(`Registry +(http://\S+)`).FindStringSubmatch(p.Log())[1]
 	for _, url := range []string{"http://" + rest + "/connectors", registry + "/subjects"} {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // saslBroker is a broker that knows one user.
@@ -67,7 +68,7 @@ func TestAuthenticationRefused(t *testing.T) {
 		}
 	})
 	t.Run("of a standalone worker", func(t *testing.T) {
-		w := harness.Launch(t, "standalone", harness.With(map[string]string{"bootstrap.servers": addr, "listeners": "http://127.0.0.1:" + strconv.Itoa(harness.FreePort(t)),
+		w := harness.Launch(t, "standalone", harness.With(map[string]string{"bootstrap.servers": addr, "listeners": "http://127.0.0.1:" + strconv.Itoa(tcptest.FreePort(t)),
 			"key.converter": harness.JSONConverter, "value.converter": harness.JSONConverter, "offset.storage.file.filename": filepath.Join(t.TempDir(), "offsets")}, sasl("", "wrong")...))
 		if code := w.WaitExit(harness.Timeout); code != harness.ExitStart {
 			t.Errorf("exit code %d, want %d", code, harness.ExitStart)

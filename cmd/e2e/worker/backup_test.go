@@ -13,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/cmd/dev/devbroker"
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/restapi"
 )
 
@@ -104,7 +105,7 @@ func TestHistoryAndRollback(t *testing.T) {
 	for _, mode := range []string{"distributed", "standalone"} {
 		t.Run(mode, func(t *testing.T) {
 			addr, dir, name := harness.EmbeddedBroker(t), t.TempDir(), harness.Unique("revised")
-			props := kafkatest.ConnectWorkerProperties(addr, name, dir, harness.FreePort(t), mode == "standalone")
+			props := kafkatest.ConnectWorkerProperties(addr, name, dir, tcptest.FreePort(t), mode == "standalone")
 			w := harness.Launch(t, mode, props)
 			w.WaitReady()
 			in := filepath.Join(dir, "in")

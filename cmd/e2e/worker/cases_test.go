@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // TestUsersCases are ordinary configurations with ordinary files, rebuilt from public
@@ -19,7 +20,7 @@ import (
 func TestUsersCases(t *testing.T) {
 	harness.Parallel(t)
 	addr := harness.EmbeddedBroker(t)
-	props := kafkatest.ConnectWorkerProperties(addr, harness.Unique("cases"), t.TempDir(), harness.FreePort(t), true)
+	props := kafkatest.ConnectWorkerProperties(addr, harness.Unique("cases"), t.TempDir(), tcptest.FreePort(t), true)
 	w := harness.Launch(t, "standalone", patient(props))
 	w.WaitReady()
 	for _, row := range usersCases {

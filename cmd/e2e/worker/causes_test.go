@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/cmd/dev/devregistry"
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // TestNoMatchAndAvroPreviews follows rows from a directory in which no file matches at first, as Avro, to a sink whose
@@ -26,7 +27,7 @@ func TestNoMatchAndAvroPreviews(t *testing.T) {
 	defer registry.Close()
 	dir, in, topic := t.TempDir(), t.TempDir(), harness.Unique("previews")
 	w := harness.Launch(t, "standalone",
-		kafkatest.ConnectWorkerProperties(harness.EmbeddedBroker(t), "", dir, harness.FreePort(t), true))
+		kafkatest.ConnectWorkerProperties(harness.EmbeddedBroker(t), "", dir, tcptest.FreePort(t), true))
 	w.WaitReady()
 	avro := []string{"value.converter", "AvroConverter", "value.converter.schema.registry.url", registry.URL}
 	rows := filepath.Join(in, "EXPORT.CSV")

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/testpki"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
@@ -70,7 +71,7 @@ func TestCertificatesAreReloaded(t *testing.T) {
 
 	key := testpki.Write(t, filepath.Join(dir, "key.pem"), oldCA.Issue(t, "old").KeyStore())
 	trust := testpki.Write(t, filepath.Join(dir, "trust.pem"), oldCA.CertPEM())
-	url := fmt.Sprint("https://127.0.0.1:", harness.FreePort(t))
+	url := fmt.Sprint("https://127.0.0.1:", tcptest.FreePort(t))
 	props := harness.DistributedProps(t, broker.ListenAddrs()[0], "listeners", url, "ssl.client.auth", "required",
 		"offset.storage.file.filename", filepath.Join(dir, "offsets"))
 	for _, client := range []string{"", "producer.", "consumer.", "admin."} {

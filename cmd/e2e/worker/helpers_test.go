@@ -21,12 +21,6 @@ func onBothBrokers(t *testing.T, f func(t *testing.T, addr string)) {
 	})
 }
 
-// unusedAddr returns a loopback address that is reserved for this test binary and refuses connections.
-func unusedAddr(t testing.TB) string {
-	t.Helper()
-	return "127.0.0.1:" + strconv.Itoa(harness.FreePort(t))
-}
-
 // patient returns a worker's properties with stop timeouts that a busy machine cannot reach. A task
 // that misses one is abandoned and repeats records, so tests that count each record once use this.
 // In make proofs the defaults apply.

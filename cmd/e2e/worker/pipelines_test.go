@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // TestEndToEnd runs what Kafka's own system tests check, against both brokers,
@@ -328,7 +329,7 @@ func e2eOverride(t *testing.T, w *harness.Worker, addr string) {
 	name, in := harness.Unique("override"), filepath.Join(t.TempDir(), "in.txt")
 	harness.AppendLines(t, in, "x")
 	config := harness.FileSource(name, in, name)
-	w.Put(name, harness.With(config, "producer.override.bootstrap.servers", unusedAddr(t),
+	w.Put(name, harness.With(config, "producer.override.bootstrap.servers", tcptest.FreeAddr(t),
 		"producer.override.delivery.timeout.ms", "3000",
 		"producer.override.request.timeout.ms", "1000", "producer.override.linger.ms", "0", "producer.override.max.block.ms", "2000"))
 	w.WaitTrace(name, "RUNNING RESTARTING", name, "Restarting in")
@@ -476,7 +477,7 @@ func TestStandaloneFiles(t *testing.T) {
 			lines := harness.NumberedLines(fmt.Sprintf("run %d ", round), 0, 1000)
 			want = append(want, lines...)
 			harness.AppendLines(t, in, lines...)
-			props := patient(kafkatest.ConnectWorkerProperties(addr, "", dir, harness.FreePort(t), true))
+			props := patient(kafkatest.ConnectWorkerProperties(addr, "", dir, tcptest.FreePort(t), true))
 			w := harness.Launch(t, "standalone", props, sourceFile, sinkFile)
 			w.WaitReady()
 			harness.WaitFile(t, out, want)

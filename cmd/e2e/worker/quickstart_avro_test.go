@@ -5,11 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // TestQuickStartAvro follows the quick start's part about Avro, command by command.
@@ -26,8 +26,8 @@ func TestQuickStartAvro(t *testing.T) {
 	if len(created) != 2 || looked == nil {
 		t.Fatalf("%d connectors and %q in the page", len(created), looked)
 	}
-	rest := "127.0.0.1:" + strconv.Itoa(harness.FreePort(t))
-	p := harness.RunTroupe(t, nil, "dev", "--ephemeral", "--kafka", "127.0.0.1:"+strconv.Itoa(harness.FreePort(t)), "--rest", rest, "--registry", "127.0.0.1:0")
+	rest := tcptest.FreeAddr(t)
+	p := harness.RunTroupe(t, nil, "dev", "--ephemeral", "--kafka", tcptest.FreeAddr(t), "--rest", rest, "--registry", "127.0.0.1:0")
 	p.WaitLog("Ctrl-C stops it")
 	registry := regexp.MustCompile(`Registry +(http://127\.0\.0\.1:\d+)\n`).FindStringSubmatch(p.Log())
 	if registry == nil {

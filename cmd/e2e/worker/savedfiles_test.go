@@ -10,13 +10,14 @@ import (
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // TestFilesAsSaved starts a worker with files as Notepad and old editors save them, and with
 // settings that are nearly right.
 func TestFilesAsSaved(t *testing.T) {
 	harness.Parallel(t)
-	props := kafkatest.ConnectWorkerProperties(harness.EmbeddedBroker(t), harness.Unique("saved"), t.TempDir(), harness.FreePort(t), true)
+	props := kafkatest.ConnectWorkerProperties(harness.EmbeddedBroker(t), harness.Unique("saved"), t.TempDir(), tcptest.FreePort(t), true)
 	props["ofset.flush.interval.ms"] = "1000"
 	dir := t.TempDir()
 	in := filepath.Join(dir, "in.csv")

@@ -18,6 +18,7 @@ import (
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/cmd/manage"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // securedRun is a command line, and a pattern for its output. TOPIC stands for a unique name.
@@ -140,7 +141,7 @@ func (s *session) run(r securedRun) {
 func TestCommandsOnSecuredWorker(t *testing.T) {
 	harness.Parallel(t)
 	broker, topic, dir := harness.EmbeddedBroker(t), harness.Unique("secured"), t.TempDir()
-	url := fmt.Sprintf("https://127.0.0.1:%d", harness.FreePort(t))
+	url := fmt.Sprintf("https://127.0.0.1:%d", tcptest.FreePort(t))
 	s := &session{t: t, dir: dir, replace: strings.NewReplacer("TOPIC", topic, "URL", url)}
 	serverCert, serverKey := selfSigned(t)
 	clientCert, clientKey := selfSigned(t)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -101,7 +102,7 @@ func TestSIGTERMDuringStart(t *testing.T) {
 		addr   string
 		within time.Duration
 	}{
-		"nobody there": {unusedAddr(t), 10 * time.Second},
+		"nobody there": {tcptest.FreeAddr(t), 10 * time.Second},
 		// The client's handshake does not end with its context: see dialWhile.
 		"nobody answers": {ln.Addr().String(), 6 * time.Second},
 	} {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -70,7 +71,7 @@ func TestUnwritableDirectory(t *testing.T) {
 	}
 	p.WaitLog(below, "not a directory")
 
-	w := harness.Launch(t, "standalone", map[string]string{"bootstrap.servers": harness.EmbeddedBroker(t), "listeners": "http://127.0.0.1:" + strconv.Itoa(harness.FreePort(t)),
+	w := harness.Launch(t, "standalone", map[string]string{"bootstrap.servers": harness.EmbeddedBroker(t), "listeners": "http://127.0.0.1:" + strconv.Itoa(tcptest.FreePort(t)),
 		"key.converter": harness.JSONConverter, "value.converter": harness.JSONConverter, "offset.storage.file.filename": filepath.Join(below, "offsets")})
 	if code := w.WaitExit(harness.Timeout); code != harness.ExitStart {
 		t.Errorf("exit code %d, want %d", code, harness.ExitStart)
@@ -99,7 +100,7 @@ func TestExitCodes(t *testing.T) {
 	harness.Parallel(t)
 	addr, dir := harness.EmbeddedBroker(t), t.TempDir()
 	standalone := func(extra ...string) string {
-		return harness.WriteProps(t, harness.With(map[string]string{"bootstrap.servers": addr, "listeners": "http://127.0.0.1:" + strconv.Itoa(harness.FreePort(t)),
+		return harness.WriteProps(t, harness.With(map[string]string{"bootstrap.servers": addr, "listeners": "http://127.0.0.1:" + strconv.Itoa(tcptest.FreePort(t)),
 			"key.converter": harness.JSONConverter, "value.converter": harness.JSONConverter, "offset.storage.file.filename": filepath.Join(dir, "offsets")}, extra...))
 	}
 	text := func(name, s string) string {
@@ -131,7 +132,7 @@ func TestExitCodes(t *testing.T) {
 		"no topics to create":       {[]string{"internal-topics"}, harness.ExitUsage, "create --worker-config FILE"},
 		"topics of no file":         {[]string{"internal-topics", "create", "--worker-config", filepath.Join(dir, "none")}, 2, "none"},
 		"topics without names":      {[]string{"internal-topics", "create", "--worker-config", standalone()}, 2, "config.storage.topic"},
-		"topics without Kafka":      {[]string{"internal-topics", "create", "--worker-config", harness.WriteProps(t, harness.DistributedProps(t, unusedAddr(t)))}, 3, "dial"},
+		"topics without Kafka":      {[]string{"internal-topics", "create", "--worker-config", harness.WriteProps(t, harness.DistributedProps(t, tcptest.FreeAddr(t)))}, 3, "dial"},
 		"version":                   {[]string{"version"}, 0, "speaks Kafka Connect 4.4.0"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -156,7 +157,7 @@ func TestSecondWorker(t *testing.T) {
 		w := harness.StartWorker(t, props)
 		s := newBystanders(w)
 		s.moves(t)
-		second := harness.StartWorker(t, harness.With(props, "listeners", "http://127.0.0.1:"+strconv.Itoa(harness.FreePort(t))))
+		second := harness.StartWorker(t, harness.With(props, "listeners", "http://127.0.0.1:"+strconv.Itoa(tcptest.FreePort(t))))
 		s.moves(t)
 		second.Shutdown()
 		s.moves(t)

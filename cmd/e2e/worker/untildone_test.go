@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -189,7 +190,7 @@ func TestUntilDoneEnds(t *testing.T) {
 			}},
 		{name: "a database that is away", code: harness.ExitConnector, log: []string{"connection.url: ", " is unreachable: ", "connection refused"},
 			connectors: func(_ *job, topic string) []map[string]string {
-				return []map[string]string{{"name": "db", "connector.class": "JdbcSource", "connection.url": fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/x", harness.FreePort(t)), "mode": "bulk", "topic.prefix": topic}}
+				return []map[string]string{{"name": "db", "connector.class": "JdbcSource", "connection.url": fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/x", tcptest.FreePort(t)), "mode": "bulk", "topic.prefix": topic}}
 			}},
 		{name: "a missing directory", code: exitFailed, log: []string{"connector none is FAILED: ", "gone: no such file or directory"},
 			connectors: func(j *job, topic string) []map[string]string {

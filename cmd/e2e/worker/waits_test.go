@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // waitRunningTrace waits until the trace of a running connector's tasks has all texts, or with
@@ -40,7 +41,7 @@ func TestWaitsForTopics(t *testing.T) {
 	}
 	t.Cleanup(k.Close)
 	dir := t.TempDir()
-	w := harness.Launch(t, "standalone", kafkatest.ConnectWorkerProperties(k.ListenAddrs()[0], "", dir, harness.FreePort(t), true))
+	w := harness.Launch(t, "standalone", kafkatest.ConnectWorkerProperties(k.ListenAddrs()[0], "", dir, tcptest.FreePort(t), true))
 	w.WaitReady()
 	in, out := filepath.Join(dir, "in.txt"), filepath.Join(dir, "out.txt")
 	harness.AppendLines(t, in, "one")
@@ -63,7 +64,7 @@ func TestWaitsForTopics(t *testing.T) {
 func TestLoginOfTheWorkerAlone(t *testing.T) {
 	harness.Parallel(t)
 	dir := t.TempDir()
-	w := harness.Launch(t, "standalone", harness.With(kafkatest.ConnectWorkerProperties(saslBroker(t), "", dir, harness.FreePort(t), true), sasl("", "right")...))
+	w := harness.Launch(t, "standalone", harness.With(kafkatest.ConnectWorkerProperties(saslBroker(t), "", dir, tcptest.FreePort(t), true), sasl("", "right")...))
 	w.WaitReady()
 	harness.AppendLines(t, filepath.Join(dir, "in.txt"), "one")
 	w.Put("source", harness.FileSource("source", filepath.Join(dir, "in.txt"), "numbers"))
@@ -80,7 +81,7 @@ func TestLoginOfTheWorkerAlone(t *testing.T) {
 func TestErrorLinesNameTheCause(t *testing.T) {
 	harness.Parallel(t)
 	dir := t.TempDir()
-	w := harness.Launch(t, "standalone", kafkatest.ConnectWorkerProperties(harness.EmbeddedBroker(t), "", dir, harness.FreePort(t), true))
+	w := harness.Launch(t, "standalone", kafkatest.ConnectWorkerProperties(harness.EmbeddedBroker(t), "", dir, tcptest.FreePort(t), true))
 	w.WaitReady()
 	topic := harness.Unique("cause")
 	harness.AppendLines(t, filepath.Join(dir, "in.csv"), "id,name", "1,Anna")
@@ -91,7 +92,7 @@ func TestErrorLinesNameTheCause(t *testing.T) {
 	harness.ProduceLines(t, harness.EmbeddedBroker(t), topic, `{"id": 1}`)
 	w.Put("avro", harness.With(harness.FileSink("avro", filepath.Join(dir, "out.txt"), topic),
 		"value.converter", "io.confluent.connect.avro.AvroConverter",
-		"value.converter.schema.registry.url", "http://"+unusedAddr(t)))
+		"value.converter.schema.registry.url", "http://"+tcptest.FreeAddr(t)))
 	w.WaitTrace("avro", "RUNNING FAILED", "value.converter is AvroConverter, but the record's value is JSON text", "Unknown magic byte!", "Set value.converter="+harness.JSONConverter)
 	w.Shutdown()
 }

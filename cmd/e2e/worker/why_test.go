@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // TestWhy breaks connectors in ten ways. `troupe why` alone names the cause of each, and what to
@@ -17,7 +18,7 @@ func TestWhy(t *testing.T) {
 	w, topic, dir := c.Nodes[0], harness.Unique("why"), t.TempDir()
 	harness.CreateTopic(t, c.Addr, topic, 1)
 	harness.ProduceLines(t, c.Addr, topic, "no JSON")
-	nobody := unusedAddr(t)
+	nobody := tcptest.FreeAddr(t)
 	sink := func(extra ...string) map[string]string {
 		return harness.FileSink("", filepath.Join(dir, "out"), topic, extra...)
 	}

@@ -1,4 +1,4 @@
-// Package cdctest drives a change data capture task without a worker, and disturbs its network.
+// Package cdctest drives a change data capture task without a worker.
 package cdctest
 
 import (

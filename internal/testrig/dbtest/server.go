@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // startWait only ends a hung start. A server needs a second or two on an idle machine.
@@ -53,7 +54,7 @@ func prepare(kind Kind, name string) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{kind: kind, Dir: dir}
-	port, err := kafkatest.FreePorts(1)
+	port, err := tcptest.FreePorts(1)
 	if err == nil {
 		s.Port = port[0]
 		s.use("g")

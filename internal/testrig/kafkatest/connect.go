@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // ConnectOptions says how to run a Kafka Connect worker.
@@ -81,7 +83,7 @@ func RunConnect(ctx context.Context, bootstrap string, o ConnectOptions) (_ *Con
 			c.Close()
 		}
 	}()
-	ports, err := FreePorts(1)
+	ports, err := tcptest.FreePorts(1)
 	if err != nil {
 		return nil, err
 	}

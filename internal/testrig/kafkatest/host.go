@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"net"
 	"strconv"
+
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // Host is the place where a server runs. The zero value is 127.0.0.1.
@@ -15,7 +17,7 @@ type Host struct {
 
 // FreeAddr reserves an unused host:port on the host.
 func (h Host) FreeAddr() (string, error) {
-	ports, err := FreePorts(1)
+	ports, err := tcptest.FreePorts(1)
 	if err != nil {
 		return "", err
 	}

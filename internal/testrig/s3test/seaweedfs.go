@@ -24,6 +24,7 @@ import (
 
 	"github.com/troupeio/troupe/internal/testrig/daemon"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -48,7 +49,7 @@ func Run(ctx context.Context) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	ports, err := kafkatest.FreePorts(8)
+	ports, err := tcptest.FreePorts(8)
 	if err != nil {
 		return nil, err
 	}

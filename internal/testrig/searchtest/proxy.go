@@ -21,7 +21,7 @@ import (
 
 	"github.com/troupeio/troupe/internal/testrig/daemon"
 	"github.com/troupeio/troupe/internal/testrig/httpfault"
-	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // Request is a request that the proxy has received.
@@ -104,7 +104,7 @@ func Basic(user, password string) string {
 // there is no server, and every request and item succeeds.
 func NewProxy(t testing.TB, target string, options ...Option) *Proxy {
 	t.Helper()
-	ports, err := kafkatest.FreePorts(1)
+	ports, err := tcptest.FreePorts(1)
 	daemon.Check(t, err)
 	p := &Proxy{t: t, target: target, addr: fmt.Sprintf("127.0.0.1:%d", ports[0])}
 	for _, o := range options {

@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"github.com/troupeio/troupe/internal/testrig/daemon"
-	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -50,7 +50,7 @@ func Run(ctx context.Context, kind Kind) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	ports, err := kafkatest.FreePorts(2)
+	ports, err := tcptest.FreePorts(2)
 	if err != nil {
 		return nil, err
 	}

@@ -187,16 +187,11 @@ func Common(st *States) task.Common {
 // waits for a session to expire fails its test.
 const patience = 40 * time.Second
 
-// Eventually waits until ok returns true, and fails the test if that takes too long.
+// Eventually is [tier.Eventually] with the bounds that apply to a task: patience, and 15 s in make proofs.
 func Eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	begun := time.Now()
-	for !ok() {
-		if time.Since(begun) > patience {
-			t.Fatalf("waited too long for: %s", what)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+	tier.EventuallyIn(t, patience, what, ok)
 	tier.Within(t, what, time.Since(begun), 15*time.Second)
 }
 

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -43,7 +44,7 @@ func Start(t testing.TB) *Server {
 	if err != nil {
 		tier.Missing(t, errors.New("needs Vault: run scripts/test-deps.sh vault, or name a vault in "+EnvVault))
 	}
-	ports, err := kafkatest.FreePorts(1)
+	ports, err := tcptest.FreePorts(1)
 	if err != nil {
 		t.Fatal(err)
 	}

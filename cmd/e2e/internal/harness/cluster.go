@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -49,7 +50,7 @@ func NewCluster(t testing.TB, n int, extra ...string) *Cluster {
 func (c *Cluster) Add(extra ...string) *Node {
 	c.T.Helper()
 	id := fmt.Sprintf("n%d", len(c.Nodes)+1)
-	p := kafkatest.ConnectWorkerProperties(c.Addr, c.Group, "", FreePort(c.T), false)
+	p := kafkatest.ConnectWorkerProperties(c.Addr, c.Group, "", tcptest.FreePort(c.T), false)
 	maps.Copy(p, map[string]string{"offset.storage.partitions": "5", "status.storage.partitions": "1", "node.id": id,
 		"rebalance.settle.ms": "1500", "offset.flush.interval.ms": "1000", "gossip.bind": "127.0.0.1:0",
 		// These tests kill more nodes in a minute than any task may be held answerable for.

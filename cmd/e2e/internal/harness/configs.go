@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // JSONConverter is the class name of Kafka's JSON converter.
@@ -29,7 +30,7 @@ func SameJSON(t *testing.T, a, b string) bool {
 // DistributedProps returns the properties of a distributed worker with its own group and port.
 func DistributedProps(t testing.TB, addr string, extra ...string) map[string]string {
 	t.Helper()
-	p := kafkatest.ConnectWorkerProperties(addr, Unique("group"), "", FreePort(t), false)
+	p := kafkatest.ConnectWorkerProperties(addr, Unique("group"), "", tcptest.FreePort(t), false)
 	p["offset.storage.partitions"], p["status.storage.partitions"] = "1", "1"
 	maps.Copy(p, Pairs(extra))
 	return p

@@ -200,13 +200,3 @@ func (p *Command) WaitExit(within time.Duration) int {
 	}
 	return 0
 }
-
-// FreePort returns a port of 127.0.0.1 that is free now.
-func FreePort(t testing.TB) int {
-	t.Helper()
-	ports, err := kafkatest.FreePorts(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return ports[0]
-}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // NewRequestGate starts Kafka behind a proxy and returns the proxy's address. The proxy calls look with
@@ -16,7 +17,7 @@ import (
 // afterwards. A request that is not forwarded gets no response, so the test must kill its sender.
 func NewRequestGate(t *testing.T, look func(request []byte) (pass bool, then func()), opts ...kafkatest.Option) (string, *kafkatest.Broker) {
 	t.Helper()
-	ports, err := kafkatest.FreePorts(2)
+	ports, err := tcptest.FreePorts(2)
 	if err != nil {
 		t.Fatal(err)
 	}

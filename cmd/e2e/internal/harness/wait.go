@@ -38,17 +38,7 @@ func Eventually(t testing.TB, check func() string) {
 // EventuallyIn is [Eventually] with another timeout.
 func EventuallyIn(t testing.TB, d time.Duration, check func() string) {
 	t.Helper()
-	end := time.Now().Add(d)
-	for {
-		why := check()
-		if why == "" {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("after %s: %s", d, why)
-		}
-		time.Sleep(30 * time.Millisecond)
-	}
+	tier.Poll(t, d, 30*time.Millisecond, check) // most checks send requests to a worker
 }
 
 // Promptly fails the test unless check returns "". Use it for a result that the product delivers only

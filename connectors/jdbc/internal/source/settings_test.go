@@ -11,7 +11,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors/file/faketask"
 	"github.com/troupeio/troupe/connectors/internal/database"
-	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
 
 // settingsTable has three rows, the last of them in the future.
@@ -142,7 +142,7 @@ func TestErrorBehindRows(t *testing.T) {
 
 // query.retry.attempts bounds how often a server that is away is tried.
 func TestQueryRetries(t *testing.T) {
-	closed, err := kafkatest.FreePorts(1)
+	closed, err := tcptest.FreePorts(1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,5 @@
-package kafkatest
+// Package tcptest gives tests free ports of the loopback interface, and a TCP proxy that injects faults.
+package tcptest
 
 import (
 	"fmt"
@@ -6,6 +7,7 @@ import (
 	"net"
 	"strconv"
 	"sync"
+	"testing"
 )
 
 // Server ports lie below the ephemeral range, which starts at 32768 or higher. An outgoing connection
@@ -29,6 +31,22 @@ var processPorts portPool
 // FreePorts returns n unused ports of 127.0.0.1. They stay reserved until this process exits: no other
 // call returns them, in this process or another, so a killed server can restart on its port.
 func FreePorts(n int) ([]int, error) { return processPorts.take(n) }
+
+// FreePort returns one port of [FreePorts], or fails the test.
+func FreePort(t testing.TB) int {
+	t.Helper()
+	ports, err := FreePorts(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ports[0]
+}
+
+// FreeAddr returns a [FreePort] as host:port. It refuses connections until the test listens there.
+func FreeAddr(t testing.TB) string {
+	t.Helper()
+	return loopback(FreePort(t))
+}
 
 func (p *portPool) take(n int) ([]int, error) {
 	p.mu.Lock()

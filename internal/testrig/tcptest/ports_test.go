@@ -1,4 +1,4 @@
-package kafkatest
+package tcptest
 
 import "testing"
 
