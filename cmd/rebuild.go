@@ -3,10 +3,8 @@ package cmd
 import (
 	"context"
 	"fmt"
-	"runtime/debug"
 	"time"
 
-	"github.com/troupeio/troupe/actors/memory"
 	"github.com/troupeio/troupe/cluster/node"
 )
 
@@ -17,10 +15,6 @@ const (
 	failureWindow = time.Minute
 )
 
-// startedFor is how long after its start a worker counts as started: what it was
-// given has been started too, if it is not much.
-const startedFor = 3 * time.Second
-
 // exitGaveUp is the exit code of a process whose core failed too often.
 const exitGaveUp = 1
 
@@ -30,15 +24,8 @@ func (p *process) wait(ctx context.Context) error {
 	p.notify(serviceReady)
 	defer p.notify(serviceStopping)
 	defer p.feedWatchdog(ctx, p.responds)()
-	memory.ForgetProgram() // before the tasks' buffers come on top
-	begun := time.NewTimer(startedFor)
-	defer begun.Stop()
 	for {
 		select {
-		case <-begun.C:
-			// What only the start needed: a quiet worker would keep it for long.
-			debug.FreeOSMemory()
-			memory.ForgetProgram()
 		case <-ctx.Done():
 			return nil
 		case err := <-p.failed:

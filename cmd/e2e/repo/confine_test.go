@@ -24,7 +24,6 @@ var workerFileAccess = map[string]string{
 	"connectors/internal/oncefile/recover.go":   "os.ReadFile", // the boot ID
 	"codec/configtext/":                         "os.ReadFile",
 	"codec/properties/":                         "os.Open",
-	"actors/memory/":                            "os.Open",
 	"internal/kafkaprops/jaasfile.go":           "configtext.Read",
 	"internal/kafkaprops/oauthgoogle.go":        "os.ReadFile", // named by the environment
 }

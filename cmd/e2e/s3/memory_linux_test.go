@@ -33,16 +33,6 @@ func peakMB(t *testing.T, w *harness.Worker) int {
 	return kb >> 10
 }
 
-// idleMB returns the least resident memory of a new worker, which releases its program's pages after the start.
-func idleMB(t *testing.T, w *harness.Worker) int {
-	idle := harness.Resident(t, w.PID())
-	for range 30 {
-		time.Sleep(100 * time.Millisecond)
-		idle = min(idle, harness.Resident(t, w.PID()))
-	}
-	return idle
-}
-
 // fill produces records with 400 bytes of text that compresses to one half.
 func (a *archive) fill(records, directories int) {
 	random, noise := rand.NewChaCha8([32]byte{}), make([]byte, 200)
@@ -85,7 +75,7 @@ func TestMemory(t *testing.T) {
 					}
 					delete(a.config, "consumer.override.group.instance.id") // the group must become empty
 					w := a.worker()
-					idle := idleMB(t, w)
+					idle := harness.Resident(t, w.PID())
 					w.Put(a.name, a.config)
 					a.awaitOffsets(w, 0)
 					added := peakMB(t, w) - idle

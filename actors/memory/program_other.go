@@ -1,6 +1,0 @@
-//go:build !linux
-
-package memory
-
-// ForgetProgram is for Linux.
-func ForgetProgram() {}
