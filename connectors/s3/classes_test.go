@@ -382,6 +382,17 @@ func TestOnlyAMissingBucketIsRefused(t *testing.T) {
 	}
 }
 
+func TestBothSinksReportS3Metrics(t *testing.T) {
+	for _, c := range []class{newClass(t), newClass(t, "aiven")} {
+		tc := connectortest.NewContext(t)
+		c.start(t, tc)
+		isUploads := func(m connectors.Metric) bool { return m.Name == "troupe_s3_uploads_total" }
+		if !slices.ContainsFunc(tc.Metrics(), isUploads) {
+			t.Errorf("%s reports %v", c.Class, tc.Metrics())
+		}
+	}
+}
+
 func TestRecordsAllocateNothing(t *testing.T) {
 	const batch, runs = 500, 4
 	const hourly = "partitioner.class=" + partitioners + "HourlyPartitioner timezone=Europe/Berlin locale=en "

@@ -1,68 +1,40 @@
-// Package aiven is Aiven's S3 sink class on the engine: its settings, name templates, cut rules and contents.
+// Package aiven is the layout of Aiven's sinks for object stores: its settings, name templates, cut rules and contents.
+// A family combines a [Dialect] with its own settings into a [sink.Class].
 package aiven
 
 import (
-	"cmp"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine"
 	"github.com/troupeio/troupe/connectors/internal/objects/sink"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
-	"github.com/troupeio/troupe/internal/awsauth"
-	"github.com/troupeio/troupe/internal/retry"
 )
 
-const (
-	defaultPause = 5 * time.Second
-	// quarterHour divides the hours and days of every time zone. It is in milliseconds.
-	quarterHour = 15 * 60_000
-)
+// quarterHour divides the hours and days of every time zone. It is in milliseconds.
+const quarterHour = 15 * 60_000
 
-// Plugin returns the class.
-func Plugin() connectors.Plugin {
-	const prefix = "io.aiven.kafka.connect.s3."
-	c := &sink.Class{Name: prefix + "AivenKafkaConnectS3SinkConnector", TaskName: prefix + "S3SinkTask",
-		Def: sync.OnceValue(define), Connection: connection, Options: options, Warnings: warnings}
-	return c.Plugin()
+// Dialect has the names in which Aiven's sinks for different stores differ.
+type Dialect struct {
+	// BucketSetting is the family's setting that names the bucket, and PrefixSetting the one whose value replaces
+	// file.name.template.
+	BucketSetting, PrefixSetting string
+	// Renamed has the former names of the family's settings.
+	Renamed Renames
 }
 
-func connection(v *configdef.Values) store.Config {
-	names := store.SettingNames{Bucket: either(v, "aws.s3.bucket.name"), Region: either(v, "aws.s3.region"),
-		Endpoint: either(v, "aws.s3.endpoint"), AccessKey: either(v, "aws.access.key.id"),
-		SecretKey: either(v, "aws.secret.access.key")}
-	c := store.Config{
-		Settings: names, Bucket: v.String(names.Bucket), Region: cmp.Or(v.String(names.Region), "us-east-1"),
-		Endpoint: v.String(names.Endpoint), PathStyle: v.String(names.Endpoint) != "",
-		Encryption: v.String("aws.s3.sse.algorithm"), PartSize: v.Long("aws.s3.part.size.bytes"),
-		Attempts: v.Int("aws.s3.backoff.max.retries") + 1, Pause: defaultPause,
-		Backoff: retry.Backoff{Initial: store.Millis(v.Long("aws.s3.backoff.delay.ms")),
-			Max: store.Millis(v.Long("aws.s3.backoff.max.delay.ms")), Jitter: 0.2},
-		Credentials: awsauth.Options{RoleARN: v.String("aws.sts.role.arn"),
-			SessionName: v.String("aws.sts.role.session.name"), ExternalID: v.String("aws.sts.role.external.id"),
-			RoleDuration: time.Duration(v.Long("aws.sts.role.session.duration")) * time.Second},
-	}
-	if pause, ok := v.NullableLong("kafka.retry.backoff.ms"); ok {
-		c.Pause = store.Millis(pause)
-	}
-	if u, err := store.ParseURL(v.String("aws.sts.config.endpoint")); err == nil && u.String() != globalSTS {
-		c.Credentials.STSEndpoint = u.String()
-	}
-	c.Credentials.Provider, _ = awsauth.ProviderOf(v.Class("aws.credentials.provider"))
-	id, secret := v.Password(names.AccessKey).Reveal(), v.Password(names.SecretKey).Reveal()
-	if id != "" && secret != "" {
-		c.Credentials.AccessKeyID, c.Credentials.SecretAccessKey = id, secret
-	}
-	return c
+func (d Dialect) bucketSetting(v *configdef.Values) string {
+	return d.Renamed.Either(v, d.BucketSetting)
+}
+func (d Dialect) prefixSetting(v *configdef.Values) string {
+	return d.Renamed.Either(v, d.PrefixSetting)
 }
 
-func options(v *configdef.Values, tc connectors.SinkTaskContext) engine.Options {
-	l := newLayout(v, tc)
+// Options returns the engine's options for [sink.Class.Options].
+func (d Dialect) Options(v *configdef.Values, tc connectors.SinkTaskContext) engine.Options {
+	l := d.newLayout(v, tc)
 	o := engine.Options{Layout: l, CutAtCommit: true, Overwrite: !l.name.has(offsetVariable),
-		Identity: l.name.text + "\n" + sink.Identity(v, either(v, "aws.s3.bucket.name"), "file.max.records",
+		Identity: l.name.text + "\n" + sink.Identity(v, d.bucketSetting(v), "file.max.records",
 			"format.output.type", either(v, "file.name.timestamp.timezone"), either(v, "file.name.timestamp.source"))}
 	if l.name.has(timeVariable) && !l.eventTime || l.name.has(dateVariable) {
 		o.ClockPeriod = func(clock int64) int64 { return clock / quarterHour }
@@ -78,8 +50,8 @@ func compression(v *configdef.Values) string {
 }
 
 // check is the rule for settings that depend on each other.
-func check(v *configdef.Values) (errs []*configdef.Error) {
-	if bucket := either(v, "aws.s3.bucket.name"); v.String(bucket) == "" {
+func (d Dialect) check(v *configdef.Values) (errs []*configdef.Error) {
+	if bucket := d.bucketSetting(v); v.String(bucket) == "" {
 		errs = append(errs, configdef.ErrorOn(bucket, "The setting %s is required", bucket))
 	}
 	if fields := either(v, "format.output.fields"); !v.Bool("format.output.envelope") && len(v.List(fields)) > 1 &&
@@ -87,7 +59,7 @@ func check(v *configdef.Values) (errs []*configdef.Error) {
 		errs = append(errs, configdef.ErrorOn(fields, "format.output.envelope=false needs exactly one field in %s",
 			fields))
 	}
-	t, err := nameTemplate(v)
+	t, err := d.nameTemplate(v)
 	if err != nil {
 		errs = append(errs, err)
 	} else if !t.has(offsetVariable) && v.Int("file.max.records") > 1 {
@@ -97,8 +69,9 @@ func check(v *configdef.Values) (errs []*configdef.Error) {
 	return errs
 }
 
-func warnings(v *configdef.Values) (out []string) {
-	prefix := either(v, "aws.s3.prefix")
+// Warnings returns the warnings about the layout's settings.
+func (d Dialect) Warnings(v *configdef.Values) (out []string) {
+	prefix := d.prefixSetting(v)
 	if compression(v) == "" && outputType(v) != "parquet" && v.String(prefix) == "" {
 		out = append(out, "file.compression.type is not set, so objects are compressed with gzip although their "+
 			"names do not get the extension .gz; set it to gzip or none")
@@ -106,7 +79,7 @@ func warnings(v *configdef.Values) (out []string) {
 	if v.String(prefix) != "" && v.String("file.name.template") != "" {
 		out = append(out, "file.name.template has no effect, because "+prefix+" is set")
 	}
-	if t, _ := nameTemplate(v); !t.prefixed && t.ambiguous() {
+	if t, _ := d.nameTemplate(v); !t.prefixed && t.ambiguous() {
 		out = append(out, "file.name.template has no separator between two variables, so objects of different "+
 			"partitions or keys can get one name and overwrite each other")
 	}

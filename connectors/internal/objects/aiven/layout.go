@@ -9,7 +9,6 @@ import (
 	"github.com/troupeio/troupe/connectors/internal/format"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine"
 	"github.com/troupeio/troupe/connectors/internal/objects/sink"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
 )
 
 // writer encodes the rows of an object.
@@ -33,10 +32,10 @@ type layout struct {
 	routed  nameParts // of the record that was routed last; its strings may point into that record
 }
 
-func newLayout(v *configdef.Values, tc connectors.SinkTaskContext) *layout {
+func (d Dialect) newLayout(v *configdef.Values, tc connectors.SinkTaskContext) *layout {
 	l := &layout{longestSuffix: sink.LongestSuffix(tc), maxRecords: v.Int("file.max.records"),
 		eventTime: strings.EqualFold(v.String(either(v, "file.name.timestamp.source")), "event")}
-	l.name, _ = nameTemplate(v) // the definition has checked both
+	l.name, _ = d.nameTemplate(v) // the definition has checked both
 	fields, _ := parseFields(v.List(either(v, "format.output.fields")))
 	if kind := outputType(v); kind == "avro" || kind == "parquet" {
 		l.writerFor = newAvroWriters(v, fields).writerFor
@@ -114,7 +113,7 @@ func keyText(key data.Value) string {
 // Open implements [engine.Rotation].
 func (t *rotation) Open(r *data.Record, route engine.Route) (engine.Object, error) {
 	o := &object{rotation: t, group: route.Group, parts: t.routed}
-	if err := store.CheckName(t.name.render(o.parts, r.OriginalOffset, t.longestSuffix)); err != nil {
+	if err := sink.CheckName(t.name.render(o.parts, r.OriginalOffset, t.longestSuffix)); err != nil {
 		return nil, err
 	}
 	o.parts.topic, o.parts.key = t.topic, strings.Clone(o.parts.key)

@@ -43,7 +43,7 @@ type template struct {
 	segments  []segment
 	extension string // the end of the name, which follows the suffix of a replay
 	variables variable
-	prefixed  bool // it comes from aws.s3.prefix
+	prefixed  bool // it comes from the prefix setting
 	zone      *joda.Zone
 }
 
@@ -57,13 +57,13 @@ type nameParts struct {
 func (t *template) has(v variable) bool { return t.variables&v != 0 }
 
 // nameTemplate returns the template that the settings select.
-func nameTemplate(v *configdef.Values) (*template, *configdef.Error) {
+func (d Dialect) nameTemplate(v *configdef.Values) (*template, *configdef.Error) {
 	extensions := map[string]string{"gzip": ".gz", "snappy": ".snappy", "zstd": ".zst"}
 	avro := ""
 	if outputType(v) == "avro" {
 		avro = ".avro"
 	}
-	setting := either(v, "aws.s3.prefix")
+	setting := d.prefixSetting(v)
 	t := &template{text: v.String(setting), prefixed: v.String(setting) != ""}
 	if t.prefixed {
 		t.text += afterPrefix + avro + extensions[cmp.Or(compression(v), "gzip")]
@@ -71,14 +71,14 @@ func nameTemplate(v *configdef.Values) (*template, *configdef.Error) {
 		setting = "file.name.template"
 		t.text = cmp.Or(v.String(setting), defaultTemplate+avro+extensions[compression(v)])
 	}
-	if err := t.compile(); err != nil {
+	if err := t.compile(d.PrefixSetting); err != nil {
 		return nil, configdef.InvalidValue(setting, v.String(setting), err.Error())
 	}
 	t.zone, _ = joda.LoadZone(v.String(either(v, "file.name.timestamp.timezone"))) // its validator reports the error
 	return t, nil
 }
 
-func (t *template) compile() error {
+func (t *template) compile(prefixSetting string) error {
 	rest := t.text
 	for {
 		end := strings.Index(rest, "}}")
@@ -104,7 +104,7 @@ func (t *template) compile() error {
 	case t.prefixed && t.has(keyVariable):
 		return errors.New("a prefix cannot hold {{key}}; use file.name.template")
 	case !t.prefixed && t.has(dateVariable):
-		return errors.New("only aws.s3.prefix can hold {{utc_date}} and {{local_date}}; use {{timestamp:unit=dd}}")
+		return fmt.Errorf("only %s can hold {{utc_date}} and {{local_date}}; use {{timestamp:unit=dd}}", prefixSetting)
 	case t.variables&position == position, t.has(keyVariable) && !t.has(offsetVariable|timeVariable):
 		return nil
 	}

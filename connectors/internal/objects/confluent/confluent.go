@@ -1,11 +1,10 @@
-// Package confluent is Confluent's S3 sink class on the engine: its settings, directories, cut rules and contents.
+// Package confluent is the layout of Confluent's sinks for object stores: its settings, directories, cut rules and
+// contents. A family combines a [Dialect] with its own settings into a [sink.Class].
 package confluent
 
 import (
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
@@ -14,29 +13,32 @@ import (
 	"github.com/troupeio/troupe/connectors/internal/objects/engine"
 	"github.com/troupeio/troupe/connectors/internal/objects/joda"
 	"github.com/troupeio/troupe/connectors/internal/objects/sink"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
 )
 
-// Plugin returns the class.
-func Plugin() connectors.Plugin {
-	c := &sink.Class{
-		Name: "io.confluent.connect.s3.S3SinkConnector", TaskName: "io.confluent.connect.s3.S3SinkTask",
-		Def: sync.OnceValue(define), Lacks: lacks, Connection: connection, Options: options, Warnings: warnings,
-	}
-	return c.Plugin()
+// Dialect has the names in which Confluent's sinks for different stores differ.
+type Dialect struct {
+	// Prefix starts the settings compression.type, compression.level and schema.partition.affix.type, as "s3." does.
+	Prefix string
+	// FormatPackage and StoragePackage are Java packages with a final dot. Storage is the one class in the latter.
+	FormatPackage, StoragePackage, Storage string
+	// BucketSetting is the family's setting that names the bucket.
+	BucketSetting string
 }
 
-func connection(v *configdef.Values) store.Config {
-	c := store.ParseConfluent(v)
-	c.PartSize, c.ACL, c.SendDigest = v.Long("s3.part.size"), v.String("s3.acl.canned"), v.Bool("s3.send.digest")
-	return c
+func (d Dialect) compressionSetting() string { return d.Prefix + "compression.type" }
+func (d Dialect) levelSetting() string       { return d.Prefix + "compression.level" }
+func (d Dialect) affixSetting() string       { return d.Prefix + "schema.partition.affix.type" }
+
+// format returns the class of a part's format without its package.
+func (d Dialect) format(v *configdef.Values, p part) string {
+	return strings.TrimPrefix(v.Class(p.format), d.FormatPackage)
 }
 
-func options(v *configdef.Values, tc connectors.SinkTaskContext) engine.Options {
-	l := newLayout(v, tc)
-	o := engine.Options{Layout: l, Identity: identity(v, l),
-		FlushSize: max(v.Int("flush.size"), 1), MaxObjects: v.Int("partitioner.max.open.files"),
-		IgnoreTagErrors: strings.EqualFold(v.String("s3.object.behavior.on.tagging.error"), "ignore")}
+// Options returns the engine's options for [sink.Class.Options].
+func (d Dialect) Options(v *configdef.Values, tc connectors.SinkTaskContext) engine.Options {
+	l := d.newLayout(v, tc)
+	o := engine.Options{Layout: l, Identity: d.identity(v, l),
+		FlushSize: max(v.Int("flush.size"), 1), MaxObjects: v.Int("partitioner.max.open.files")}
 	if interval := v.Long("rotate.schedule.interval.ms"); interval > 0 {
 		zone, _ := joda.LoadZone(v.String("timezone")) // checked by the definition
 		o.Schedule = func(now int64) int64 { return zone.Next(now, interval) }
@@ -44,18 +46,15 @@ func options(v *configdef.Values, tc connectors.SinkTaskContext) engine.Options 
 	if p, ok := l.partitioner.(*byTime); ok && p.extractor == wallclock {
 		o.ClockPeriod = p.period
 	}
-	if v.Bool("s3.object.tagging") {
-		o.Tags = tagger(v.List("s3.object.tagging.key.value.pairs"))
-	}
 	return o
 }
 
 // identity describes the settings that decide which object a record belongs to. A plan survives a change of the
 // others, such as flush.size.
-func identity(v *configdef.Values, l *layout) string {
-	id := sink.Identity(v, "s3.bucket.name", "topics.dir", "directory.delim", "file.delim",
+func (d Dialect) identity(v *configdef.Values, l *layout) string {
+	id := sink.Identity(v, d.BucketSetting, "topics.dir", "directory.delim", "file.delim",
 		"filename.offset.zero.pad.width", "partitioner.class", "partition.field.name", "partition.duration.ms",
-		"path.format", "locale", "timestamp.extractor", "timestamp.field", "s3.schema.partition.affix.type",
+		"path.format", "locale", "timestamp.extractor", "timestamp.field", d.affixSetting(),
 		"tombstone.encoded.partition", "schema.compatibility")
 	if _, ok := l.partitioner.(*byTime); ok {
 		id += v.String("timezone")
@@ -68,29 +67,20 @@ func identity(v *configdef.Values, l *layout) string {
 	return id
 }
 
-func tagger(pairs []string) func(first, last, records int64) []store.Tag {
-	return func(first, last, records int64) []store.Tag {
-		tags := []store.Tag{{Key: "startOffset", Value: strconv.FormatInt(first, 10)},
-			{Key: "endOffset", Value: strconv.FormatInt(last, 10)},
-			{Key: "recordCount", Value: strconv.FormatInt(records, 10)}}
-		for _, pair := range pairs {
-			name, value, _ := strings.Cut(pair, ":")
-			tags = slices.DeleteFunc(tags, func(t store.Tag) bool { return t.Key == name })
-			tags = append(tags, store.Tag{Key: name, Value: value})
-		}
-		return tags
-	}
+// Check is the rule for the layout's settings that depend on each other.
+func (d Dialect) Check(v *configdef.Values) []*configdef.Error {
+	return append(d.checkContents(v), checkPartitioner(v)...)
 }
 
-// checkContents is the rule for formats, tombstones and tags.
-func checkContents(v *configdef.Values) (errs []*configdef.Error) {
-	if v.String("s3.compression.type") == "gzip" {
+// checkContents is the rule for formats and tombstones.
+func (d Dialect) checkContents(v *configdef.Values) (errs []*configdef.Error) {
+	if compression := d.compressionSetting(); v.String(compression) == "gzip" {
 		for _, p := range parts {
-			f := strings.TrimPrefix(v.Class(p.format), formatPackage)
+			f := d.format(v, p)
 			if p.stored(v) && (f == avroFormat || f == parquetFormat) {
-				names := slices.DeleteFunc([]string{"s3.compression.type", p.format, p.enable},
+				names := slices.DeleteFunc([]string{compression, p.format, p.enable},
 					func(name string) bool { return name == "" })
-				errs = append(errs, keydef.ErrorOnEach("s3.compression.type=gzip applies only to JSON and bytes, but "+
+				errs = append(errs, keydef.ErrorOnEach(compression+"=gzip applies only to JSON and bytes, but "+
 					p.format+" is "+f+". Avro and Parquet use avro.codec and parquet.codec", names...)...)
 			}
 		}
@@ -99,16 +89,11 @@ func checkContents(v *configdef.Values) (errs []*configdef.Error) {
 		errs = append(errs, keydef.ErrorOnEach("behavior.on.null.values=write needs store.kafka.keys=true",
 			"behavior.on.null.values", "store.kafka.keys")...)
 	}
-	const pairs = "s3.object.tagging.key.value.pairs"
-	for _, pair := range v.List(pairs) {
-		if strings.IndexByte(pair, ':') < 1 && v.Bool("s3.object.tagging") {
-			errs = append(errs, configdef.InvalidValue(pairs, pair, "a tag has the form key:value"))
-		}
-	}
 	return errs
 }
 
-func warnings(v *configdef.Values) (out []string) {
+// Warnings returns the warnings about the layout's settings.
+func Warnings(v *configdef.Values) (out []string) {
 	warn := func(when bool, message string) {
 		if when {
 			out = append(out, message)
@@ -121,12 +106,5 @@ func warnings(v *configdef.Values) (out []string) {
 		"rotate.interval.ms has no effect without a time-based partitioner; use troupe.rotate.age.ms")
 	_, known := evolve.ParseMode(v.String("schema.compatibility"))
 	warn(!known, "schema.compatibility is not NONE, BACKWARD, FORWARD or FULL in upper case, so NONE applies")
-	c := store.ParseConfluent(v)
-	warn(c.KMSKey != "" && !strings.HasPrefix(c.Encryption, "aws:kms"),
-		"s3.sse.kms.key.id has no effect without s3.ssea.name=aws:kms")
-	warn(c.CustomerKey.Reveal() != "" && c.Encryption != "AES256",
-		"s3.sse.customer.key has no effect without s3.ssea.name=AES256")
-	warn((v.String("aws.access.key.id") == "") != (v.Password("aws.secret.access.key").Reveal() == ""),
-		"aws.access.key.id and aws.secret.access.key have no effect unless both are set")
 	return out
 }

@@ -63,13 +63,13 @@ func (f *form) writer(s *data.Schema) (*writer, error) {
 	return w, err
 }
 
-func newForm(v *configdef.Values, p part) *form {
+func (d Dialect) newForm(v *configdef.Values, p part) *form {
 	f := &form{writers: data.NewSchemaCache[*writer](cachedSchemas)}
-	switch strings.TrimPrefix(v.Class(p.format), formatPackage) {
+	switch d.format(v, p) {
 	case jsonFormat:
 		json := format.NewJSON(format.JSONOptions{
 			NumericDecimals: strings.EqualFold(v.String("json.decimal.format"), "NUMERIC")})
-		f.useLines(v, ".json", "\n", json.AppendPlain)
+		f.useLines(d, v, ".json", "\n", json.AppendPlain)
 		if p == parts[engine.Headers] {
 			f.wrap(p)
 		}
@@ -78,7 +78,7 @@ func newForm(v *configdef.Values, p part) *form {
 		if !given {
 			separator = "\n"
 		}
-		f.useLines(v, v.String("format.bytearray.extension"), separator, format.AppendBytes)
+		f.useLines(d, v, v.String("format.bytearray.extension"), separator, format.AppendBytes)
 	case avroFormat:
 		f.useAvro(v)
 	default:
@@ -90,15 +90,15 @@ func newForm(v *configdef.Values, p part) *form {
 	return f
 }
 
-func (f *form) useLines(v *configdef.Values, extension, separator string,
+func (f *form) useLines(d Dialect, v *configdef.Values, extension, separator string,
 	encode func([]byte, *data.Schema, data.Value) ([]byte, error)) {
 	w := &writer{container: format.Plain{}, append: func(dst []byte, s *data.Schema, v data.Value) ([]byte, error) {
 		dst, err := encode(dst, s, v)
 		return append(dst, separator...), err
 	}}
-	if f.extension = extension; v.String("s3.compression.type") == "gzip" {
+	if f.extension = extension; v.String(d.compressionSetting()) == "gzip" {
 		f.extension += ".gz"
-		w.container = format.Compress(w.container, format.Gzip, v.Int("s3.compression.level"))
+		w.container = format.Compress(w.container, format.Gzip, v.Int(d.levelSetting()))
 	}
 	f.create = func(*data.Schema) (*writer, error) { return w, nil }
 }

@@ -1,19 +1,15 @@
 package confluent
 
 import (
-	"math"
 	"slices"
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors/internal/keydef"
-	"github.com/troupeio/troupe/connectors/internal/objects/engine"
 	"github.com/troupeio/troupe/connectors/internal/objects/sink"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
 )
 
 // The classes that settings name.
 const (
-	formatPackage = "io.confluent.connect.s3.format."
 	jsonFormat    = "json.JsonFormat"
 	avroFormat    = "avro.AvroFormat"
 	parquetFormat = "parquet.ParquetFormat"
@@ -36,21 +32,22 @@ const (
 
 type key = configdef.Key
 
-func define() *configdef.Def {
-	keys := slices.Concat(store.ConfluentKeys(), connectorKeys(), storageKeys(), partitionerKeys(), s3Keys(),
-		recordKeys(), ignoredKeys(), engine.LimitKeys())
-	return configdef.New(keys...).SetClasses(store.AnyClass{}).TakePrefix(store.ConfluentPrefix).
-		AddRule(store.ConfluentRule).AddRule(checkContents).AddRule(checkPartitioner)
+// Keys returns the layout's settings around the store's own group, which must include [Dialect.ContentKeys] and
+// [Dialect.RoutingKeys]. A definition also needs [engine.LimitKeys] and the rule [Dialect.Check].
+func (d Dialect) Keys(group []configdef.Key) []configdef.Key {
+	openFiles := []key{{Name: "partitioner.max.open.files", Type: integer, Default: -1, Importance: low,
+		Doc: "Rotate before a partition would have more open directories than this; -1 is no limit."}}
+	return slices.Concat(d.connectorKeys(), d.storageKeys(), partitionerKeys(), group, openFiles, d.recordKeys())
 }
 
-func formats() configdef.Validator {
-	return sink.Classes(formatPackage, jsonFormat, avroFormat, parquetFormat, bytesFormat)
+func (d Dialect) formats() configdef.Validator {
+	return sink.Classes(d.FormatPackage, jsonFormat, avroFormat, parquetFormat, bytesFormat)
 }
 
-func connectorKeys() []key {
+func (d Dialect) connectorKeys() []key {
 	return append(keydef.Group("Connector",
-		key{Name: "format.class", Type: class, Default: configdef.Required, Importance: high, Validator: formats(),
-			Doc: "The format of the values."},
+		key{Name: "format.class", Type: class, Default: configdef.Required, Importance: high,
+			Validator: d.formats(), Doc: "The format of the values."},
 		key{Name: "flush.size", Type: integer, Default: configdef.Required, Importance: high,
 			Doc: "Rotate after this many records of a partition, counted over all its directories."},
 		key{Name: "rotate.interval.ms", Type: long, Default: -1, Importance: high,
@@ -59,7 +56,7 @@ func connectorKeys() []key {
 		key{Name: "rotate.schedule.interval.ms", Type: long, Default: -1, Importance: medium,
 			Doc: "Rotate at multiples of this interval after midnight in timezone, even if no record arrives."},
 		key{Name: "filename.offset.zero.pad.width", Type: integer, Default: 10, Importance: low,
-			Validator: configdef.Between(0, store.MaxNameBytes),
+			Validator: configdef.Between(0, sink.MaxNameBytes),
 			Doc:       "The least number of digits of the offset in a name."},
 		key{Name: "avro.codec", Type: text, Default: "null", Importance: low,
 			Validator: sink.Supported([]string{"null", "deflate", "snappy"}, "bzip2"),
@@ -80,10 +77,10 @@ func connectorKeys() []key {
 	)...)
 }
 
-func storageKeys() []key {
+func (d Dialect) storageKeys() []key {
 	return keydef.Group("Storage",
 		key{Name: "storage.class", Type: class, Default: configdef.Required, Importance: high,
-			Validator: sink.Classes("io.confluent.connect.s3.storage.", "S3Storage"), Doc: "The kind of store."},
+			Validator: sink.Classes(d.StoragePackage, d.Storage), Doc: "The kind of store."},
 		key{Name: "topics.dir", Type: text, Default: "topics", Importance: high,
 			Doc: "The first directory of every name. It may be empty."},
 		key{Name: "directory.delim", Type: text, Default: "/", Importance: medium,
@@ -116,76 +113,49 @@ func partitionerKeys() []key {
 	)
 }
 
-func s3Keys() []key {
-	return append(keydef.Group("S3",
-		key{Name: "s3.part.size", Type: integer, Default: 25 << 20, Importance: high,
-			Validator: configdef.AtLeast(store.MinPartSize),
-			Doc:       "A larger object is uploaded in parts of this size. It does not affect memory."},
-		key{Name: "s3.compression.type", Type: text, Default: "none", Importance: low,
+// ContentKeys returns the settings of JSON and bytes, which belong in the store's own group.
+func (d Dialect) ContentKeys() []configdef.Key {
+	return []key{
+		{Name: d.compressionSetting(), Type: text, Default: "none", Importance: low,
 			Validator: configdef.OneOf("none", "gzip"), Doc: "The compression of JSON and bytes."},
-		key{Name: "s3.compression.level", Type: integer, Default: -1, Importance: low,
+		{Name: d.levelSetting(), Type: integer, Default: -1, Importance: low,
 			Validator: configdef.Between(-1, 9), Doc: "The level of gzip; -1 is its default."},
-		key{Name: "json.decimal.format", Type: text, Default: "BASE64", Importance: medium,
+		{Name: "json.decimal.format", Type: text, Default: "BASE64", Importance: medium,
 			Validator: configdef.OneOfAnyCase("BASE64", "NUMERIC"), Doc: "How JSON holds the decimals of a struct."},
-		key{Name: "format.bytearray.extension", Type: text, Default: ".bin", Importance: low,
+		{Name: "format.bytearray.extension", Type: text, Default: ".bin", Importance: low,
 			Doc: "The extension of ByteArrayFormat."},
-		key{Name: "format.bytearray.separator", Type: text, Importance: low,
+		{Name: "format.bytearray.separator", Type: text, Importance: low,
 			Doc: "What ByteArrayFormat writes after each record, without escapes. The default is a line feed."},
-		key{Name: "s3.acl.canned", Type: text, Importance: low, Validator: configdef.NullOr(configdef.OneOf("private",
-			"public-read", "public-read-write", "authenticated-read", "aws-exec-read", "bucket-owner-read",
-			"bucket-owner-full-control")), Doc: "The canned ACL of new objects."},
-		key{Name: "s3.send.digest", Type: boolean, Default: false, Importance: low,
-			Doc: "Send Content-MD5 with each upload."},
-		key{Name: "s3.object.tagging", Type: boolean, Default: false, Importance: low,
-			Doc: "Tag each object of values with startOffset, endOffset and recordCount."},
-		key{Name: "s3.object.tagging.key.value.pairs", Type: list, Default: "", Importance: low,
-			Doc: "Further tags, each as key:value."},
-		key{Name: "s3.object.behavior.on.tagging.error", Type: text, Default: "ignore", Importance: low,
-			Validator: configdef.OneOfAnyCase("ignore", "fail"),
-			Doc:       "Whether a refused tagging request fails the task."},
-		key{Name: "behavior.on.null.values", Type: text, Default: "fail", Importance: low,
-			Validator: configdef.OneOfAnyCase("ignore", "fail", "write"),
-			Doc:       "What a tombstone does: fail the task, get skipped, or have its key and headers written."},
-		key{Name: "report.null.values.to.dlq", Type: boolean, Default: true, Importance: low,
-			Doc: "Send skipped tombstones to the dead-letter queue."},
-		key{Name: "tombstone.encoded.partition", Type: text, Default: "tombstone", Importance: low,
-			Doc: "The directory of written tombstones."},
-		key{Name: "rotate.file.on.partition.change", Type: boolean, Default: true, Importance: low,
-			Doc: "With rotate.interval.ms, also rotate when a record's directory differs from the previous record's."},
-		key{Name: "s3.schema.partition.affix.type", Type: text, Default: "NONE", Importance: low,
-			Validator: configdef.OneOf("NONE", "PREFIX", "SUFFIX"),
-			Doc:       "Add the directory schema_name=NAME before or after the partitioner's directory."},
-	), key{Name: "partitioner.max.open.files", Type: integer, Default: -1, Importance: low,
-		Doc: "Rotate before a partition would have more open directories than this; -1 is no limit."})
+	}
 }
 
-func recordKeys() []key {
+// RoutingKeys returns the settings of tombstones and directories that belong in the store's own group.
+func (d Dialect) RoutingKeys() []configdef.Key {
+	return []key{
+		{Name: "behavior.on.null.values", Type: text, Default: "fail", Importance: low,
+			Validator: configdef.OneOfAnyCase("ignore", "fail", "write"),
+			Doc:       "What a tombstone does: fail the task, get skipped, or have its key and headers written."},
+		{Name: "report.null.values.to.dlq", Type: boolean, Default: true, Importance: low,
+			Doc: "Send skipped tombstones to the dead-letter queue."},
+		{Name: "tombstone.encoded.partition", Type: text, Default: "tombstone", Importance: low,
+			Doc: "The directory of written tombstones."},
+		{Name: "rotate.file.on.partition.change", Type: boolean, Default: true, Importance: low,
+			Doc: "With rotate.interval.ms, also rotate when a record's directory differs from the previous record's."},
+		{Name: d.affixSetting(), Type: text, Default: "NONE", Importance: low,
+			Validator: configdef.OneOf("NONE", "PREFIX", "SUFFIX"),
+			Doc:       "Add the directory schema_name=NAME before or after the partitioner's directory."},
+	}
+}
+
+func (d Dialect) recordKeys() []key {
 	return keydef.Group("Keys and Headers",
 		key{Name: "store.kafka.keys", Type: boolean, Default: false, Importance: low,
 			Doc: "Write the keys to objects of their own."},
 		key{Name: "store.kafka.headers", Type: boolean, Default: false, Importance: low,
 			Doc: "Write the headers to objects of their own."},
-		key{Name: "keys.format.class", Type: class, Default: formatPackage + avroFormat, Importance: low,
-			Validator: formats(), Doc: "The format of the keys."},
-		key{Name: "headers.format.class", Type: class, Default: formatPackage + avroFormat, Importance: low,
-			Validator: formats(), Doc: "The format of the headers."},
+		key{Name: "keys.format.class", Type: class, Default: d.FormatPackage + avroFormat, Importance: low,
+			Validator: d.formats(), Doc: "The format of the keys."},
+		key{Name: "headers.format.class", Type: class, Default: d.FormatPackage + avroFormat, Importance: low,
+			Validator: d.formats(), Doc: "The format of the headers."},
 	)
-}
-
-func ignoredKeys() []key {
-	keys := []key{
-		{Name: "schemas.cache.config", Type: integer, Default: 1000, Group: "Connector"},
-		{Name: "shutdown.timeout.ms", Type: long, Default: 3000, Group: "Connector"},
-		{Name: "s3.http.send.expect.continue", Type: boolean, Default: true, Group: "S3"},
-		{Name: "max.write.duration.ms", Type: long, Default: int64(math.MaxInt64), Group: "S3"},
-		{Name: "enable.conditional.writes", Type: boolean, Default: true, Group: "S3"},
-		{Name: "max.files.scan.limit", Type: integer, Default: 100},
-		{Name: "s3.elastic.buffer.enable", Type: boolean, Default: false, Group: "Keys and Headers"},
-		{Name: "s3.elastic.buffer.init.capacity", Type: integer, Default: 128 << 10, Group: "Keys and Headers",
-			Validator: configdef.AtLeast(4096)},
-	}
-	for i := range keys {
-		keys[i].Importance, keys[i].Doc = low, sink.NoEffect
-	}
-	return keys
 }

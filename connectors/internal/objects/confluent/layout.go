@@ -39,12 +39,12 @@ type layout struct {
 	at      int64 // the time of the record that was routed last
 }
 
-func newLayout(v *configdef.Values, tc connectors.SinkTaskContext) *layout {
+func (d Dialect) newLayout(v *configdef.Values, tc connectors.SinkTaskContext) *layout {
 	mode, _ := evolve.ParseMode(v.String("schema.compatibility"))
 	l := &layout{
 		directoryDelimiter: v.String("directory.delim"), fileDelimiter: v.String("file.delim"),
 		offsetWidth: max(v.Int("filename.offset.zero.pad.width"), 1), longestSuffix: sink.LongestSuffix(tc),
-		partitioner: byPartition{}, affix: v.String("s3.schema.partition.affix.type"),
+		partitioner: byPartition{}, affix: v.String(d.affixSetting()),
 		cutAtNewDirectory:  v.Bool("rotate.file.on.partition.change"),
 		tombstones:         strings.ToLower(v.String("behavior.on.null.values")),
 		tombstoneDirectory: v.String("tombstone.encoded.partition"),
@@ -66,7 +66,7 @@ func newLayout(v *configdef.Values, tc connectors.SinkTaskContext) *layout {
 	}
 	for i, p := range parts {
 		if p.stored(v) {
-			l.forms[i] = newForm(v, p)
+			l.forms[i] = d.newForm(v, p)
 		}
 	}
 	return l

@@ -4,7 +4,7 @@ import (
 	"github.com/troupeio/troupe/codec"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
+	"github.com/troupeio/troupe/connectors/internal/objects/sink"
 )
 
 // object is the open values, keys and headers of one directory. It implements [engine.Object].
@@ -29,7 +29,7 @@ func (o *object) checkNames(first int64) error {
 		if f == nil {
 			continue
 		}
-		if err := store.CheckName(stem + f.extension); err != nil {
+		if err := sink.CheckName(stem + f.extension); err != nil {
 			return err
 		}
 	}

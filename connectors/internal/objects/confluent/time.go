@@ -42,8 +42,8 @@ func extractorName(setting string) string {
 	return setting
 }
 
-// lacks returns the error of time settings that need the Java class.
-func lacks(config map[string]string) error {
+// Lacks returns the error of time settings that need the Java class.
+func Lacks(config map[string]string) error {
 	get := func(name string) string { return strings.TrimSpace(config[name]) }
 	if !isTimeBased(get("partitioner.class")) {
 		return nil
@@ -96,7 +96,7 @@ func checkPartitioner(v *configdef.Values) (errs []*configdef.Error) {
 			errs = append(errs, configdef.InvalidValue("path.format", path, err.Error()))
 		}
 	}
-	if err := lacks(v.Originals()); err != nil {
+	if err := Lacks(v.Originals()); err != nil {
 		errs = append(errs, configdef.Errors(err)...)
 	}
 	return errs

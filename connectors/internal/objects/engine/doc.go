@@ -1,5 +1,5 @@
-// Package engine is the sink task of the S3 connectors. A connector class supplies a [Layout], which decides the
-// names and contents of objects. The engine buffers rows, cuts rotations, and uploads each record exactly once.
+// Package engine is the sink task for object stores. A connector class supplies a [Store], and a [Layout] that decides
+// the names and contents of objects. The engine buffers rows, cuts rotations, and uploads each record exactly once.
 //
 // A rotation is the set of objects of one Kafka partition that are closed together. Its life has four steps:
 //

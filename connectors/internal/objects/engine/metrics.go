@@ -13,8 +13,9 @@ import (
 
 // metrics holds a task's numbers. It is safe for concurrent use.
 type metrics struct {
-	spool *spool.Spool
-	now   func() time.Time
+	prefix string
+	spool  *spool.Spool
+	now    func() time.Time
 
 	open, pending atomic.Int64 // objects before and after their cut
 	oldest        atomic.Int64 // the arrival of the oldest record that is not uploaded, or 0
@@ -47,10 +48,10 @@ func (m *metrics) reserve(tc connectors.SinkTaskContext) (excess int64) {
 
 func (m *metrics) collect() []connectors.Metric {
 	gauge := func(name, help string, value float64) connectors.Metric {
-		return connectors.Metric{Name: "troupe_s3_" + name, Help: help, Value: value}
+		return connectors.Metric{Name: m.prefix + name, Help: help, Value: value}
 	}
 	counter := func(name, help string, value float64) connectors.Metric {
-		return connectors.Metric{Name: "troupe_s3_" + name + "_total", Help: help, Value: value, Counter: true}
+		return connectors.Metric{Name: m.prefix + name + "_total", Help: help, Value: value, Counter: true}
 	}
 	var age float64
 	if oldest := m.oldest.Load(); oldest != 0 {

@@ -15,7 +15,6 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine/spool"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
 )
 
 // This file has the surroundings of the model's tasks. Each request to the group or the store, and each start of a
@@ -110,7 +109,7 @@ func (w *modelWorker) Close()                                         {}
 
 func (w *modelWorker) Report(context.Context, *data.Record, error) error { return nil }
 
-func (w *modelWorker) Tag(context.Context, string, []store.Tag) error { return nil }
+func (w *modelWorker) Tag(context.Context, string, []Tag) error { return nil }
 
 func (w *modelWorker) view(tp connectors.TopicPartition) assignment {
 	w.model.mu.Lock()
@@ -185,7 +184,7 @@ func (w *modelWorker) Modified(ctx context.Context, name string) (time.Time, err
 	var found bool
 	err := w.await(ctx, &request{name: "head " + name, apply: func() { _, found = w.model.objects[name] }})
 	if err == nil && !found {
-		err = store.ErrNotFound
+		err = ErrNotFound
 	}
 	return time.Now(), err
 }

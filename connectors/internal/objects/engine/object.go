@@ -7,7 +7,6 @@ import (
 
 	"github.com/troupeio/troupe/connectors/internal/format"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine/spool"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
 )
 
 // runSize is the size from which a run of rows ends.
@@ -82,7 +81,7 @@ type object struct {
 	size        int64 // of the rows
 
 	files Files
-	tags  []store.Tag
+	tags  []Tag
 	// partial is set in a rebuild if Kafka has deleted the first records. A stored object is then the better copy.
 	partial bool
 	batch   *batch // set when the object is ready for its upload

@@ -2,12 +2,12 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"io"
 	"math"
 	"time"
 
 	"github.com/troupeio/troupe/codec/configdef"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
 )
 
 // Options are the settings of a task.
@@ -16,6 +16,9 @@ type Options struct {
 	Store Store
 	// Pause is the time between two attempts of an upload during an outage.
 	Pause time.Duration
+
+	// MetricPrefix starts the names of the task's metrics, as troupe_s3_ does.
+	MetricPrefix string
 
 	Layout Layout
 	// Identity is a stable rendering of the settings that decide names and contents. Plans hold its hash.
@@ -34,17 +37,30 @@ type Options struct {
 	ClockPeriod func(clock int64) int64
 
 	// Tags returns the tags of an object's values. It may be nil.
-	Tags            func(first, last, records int64) []store.Tag
+	Tags            func(first, last, records int64) []Tag
 	IgnoreTagErrors bool
 }
 
-// Store is the part of [store.Client] that the engine uses.
+// Store is the client of one bucket. It must be safe for concurrent use.
+//
+// Its methods return an outage as a retriable error whose text stays the same while the outage lasts, and the engine
+// repeats the call. Any other error of Put fails the task. A cancelled context gives the context's error.
 type Store interface {
+	// Put creates or replaces an object, which becomes visible whole or not at all. It may read body several times,
+	// but not after it has returned.
 	Put(ctx context.Context, name string, body io.ReaderAt, size int64) error
-	Tag(ctx context.Context, name string, tags []store.Tag) error
+	// Tag replaces the tags of an object. It is called only if [Options.Tags] is set.
+	Tag(ctx context.Context, name string, tags []Tag) error
+	// Modified returns the time at which an object was written, or [ErrNotFound].
 	Modified(ctx context.Context, name string) (time.Time, error)
 	Close()
 }
+
+// Tag is a tag of an object.
+type Tag struct{ Key, Value string }
+
+// ErrNotFound is the error of a [Store] for an object that does not exist.
+var ErrNotFound = errors.New("the object does not exist")
 
 // The settings of [Limits].
 const (

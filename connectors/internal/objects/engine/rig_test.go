@@ -16,7 +16,6 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/connectortest"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
 )
 
 // memoryStore keeps objects in a map.
@@ -25,7 +24,7 @@ type memoryStore struct {
 	objects   map[string]string
 	written   map[string]time.Time
 	headFault error
-	tags      map[string][]store.Tag
+	tags      map[string][]Tag
 	fault     func(ctx context.Context, operation, name string) error
 }
 
@@ -64,7 +63,7 @@ func (s *memoryStore) Put(ctx context.Context, name string, body io.ReaderAt, si
 	return cmp.Or(err, readErr)
 }
 
-func (s *memoryStore) Tag(ctx context.Context, name string, tags []store.Tag) error {
+func (s *memoryStore) Tag(ctx context.Context, name string, tags []Tag) error {
 	return s.do(ctx, "tag", name, func() { s.tags[name] = tags })
 }
 
@@ -73,7 +72,7 @@ func (s *memoryStore) Modified(_ context.Context, name string) (time.Time, error
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, found := s.objects[name]; s.headFault != nil || !found {
-		return time.Time{}, cmp.Or(s.headFault, store.ErrNotFound)
+		return time.Time{}, cmp.Or(s.headFault, ErrNotFound)
 	}
 	return s.written[name], nil
 }
@@ -111,7 +110,7 @@ type rig struct {
 func withRig(t *testing.T, f func(r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{t: t, store: &memoryStore{objects: map[string]string{}, written: map[string]time.Time{},
-			tags: map[string][]store.Tag{}}}
+			tags: map[string][]Tag{}}}
 		defer r.stop()
 		f(r)
 	})
@@ -140,6 +139,7 @@ func (r *rig) start() {
 	}
 	o, fromLayout := r.options, r.layout.options(r.store)
 	o.Store, o.Layout, o.Overwrite, o.ClockPeriod = r.store, &r.layout, fromLayout.Overwrite, fromLayout.ClockPeriod
+	o.MetricPrefix = "troupe_test_"
 	r.task = NewTask(func(connectors.SinkTaskContext, map[string]string) (Options, error) { return o, nil }).(*task)
 	r.task.spillFile = r.disk.open
 	r.must(r.task.Start(context.Background(), r.tc.Sink(), nil))
@@ -233,10 +233,10 @@ func (r *rig) wantLog(text string) {
 	}
 }
 
-// metric returns the value of troupe_s3_<name>, where name can end with a reason.
+// metric returns the value of troupe_test_<name>, where name can end with a reason.
 func (r *rig) metric(name string) float64 {
 	for _, m := range r.tc.Metrics() {
-		if strings.TrimSpace(m.Name+" "+m.Labels["reason"]) == "troupe_s3_"+name {
+		if strings.TrimSpace(m.Name+" "+m.Labels["reason"]) == "troupe_test_"+name {
 			return m.Value
 		}
 	}

@@ -1,9 +1,6 @@
 package engine
 
-import (
-	"github.com/troupeio/troupe/connectors/internal/objects/engine/plan"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
-)
+import "github.com/troupeio/troupe/connectors/internal/objects/engine/plan"
 
 // rotation holds the objects of a partition between two cuts. The task's goroutine owns it until it is sealed.
 type rotation struct {
@@ -54,7 +51,7 @@ type sealed struct {
 }
 
 // seal names the objects and describes the rotation.
-func (r *rotation) seal(tags func(first, last, records int64) []store.Tag) *sealed {
+func (r *rotation) seal(tags func(first, last, records int64) []Tag) *sealed {
 	s := &sealed{plan: plan.Rotation{End: r.end, First: r.start}, since: r.since}
 	if r.records > 0 {
 		s.plan.First = r.first

@@ -9,7 +9,6 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine/spool"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
 	"github.com/troupeio/troupe/internal/retry"
 	"github.com/troupeio/troupe/internal/seldom"
 )
@@ -65,7 +64,7 @@ func (s *sender) send(ctx context.Context, o *object) error {
 // exists reports whether the store has an object. A role that may only write gets false.
 func (s *sender) exists(ctx context.Context, name string) (bool, error) {
 	_, err := s.modified(ctx, name)
-	if err != nil && ctx.Err() == nil && !errors.Is(err, store.ErrNotFound) {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, ErrNotFound) {
 		s.tc.Log().Warn("Kafka has deleted the first records of an unfinished upload; if the object exists, it is "+
 			"replaced by one without them", "object", name, "err", err)
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/connectors"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
 	"github.com/troupeio/troupe/internal/advice"
 )
 
@@ -56,7 +55,7 @@ func (c *startCheck) verify(ctx context.Context, s *sender) error {
 
 func (c *startCheck) compare(ctx context.Context, s *sender) error {
 	written, err := s.modified(ctx, c.name)
-	if err != nil && !errors.Is(err, store.ErrNotFound) { // many roles may only write
+	if err != nil && !errors.Is(err, ErrNotFound) { // many roles may only write
 		s.tc.Log().Debug("cannot check whether the partition's first object exists", "object", c.name, "err", err)
 	}
 	if err != nil || written.IsZero() || c.produced.Sub(written) <= clockSkew {

@@ -78,7 +78,8 @@ func (t *task) Start(_ context.Context, tc connectors.SinkTaskContext, config ma
 	t.nextDeadline = math.MaxInt64
 	t.spool = spool.New(func() (spool.File, error) { return t.spillFile(connectors.SpillDir(tc)) })
 	t.waits = &waits{tc: tc}
-	t.metrics = &metrics{spool: t.spool, now: t.now, rotations: make(map[Reason]int64)}
+	t.metrics = &metrics{prefix: t.options.MetricPrefix, spool: t.spool, now: t.now,
+		rotations: make(map[Reason]int64)}
 	t.uploader = newUploader(tc, &t.options, t.spool, t.waits, t.metrics)
 	connectors.RegisterMetrics(tc, t.metrics.collect)
 	return nil

@@ -14,7 +14,6 @@ import (
 	"github.com/troupeio/troupe/connectors/connectortest"
 	"github.com/troupeio/troupe/connectors/internal/format"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine/spool"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
 )
 
 func budget(bytes int64) func(*connectortest.Context) {
@@ -118,8 +117,8 @@ func TestTags(t *testing.T) {
 	for _, ignore := range []bool{false, true} {
 		withRig(t, func(r *rig) {
 			r.options.FlushSize, r.options.IgnoreTagErrors, r.layout.keys = 2, ignore, true
-			r.options.Tags = func(first, last, records int64) []store.Tag {
-				return []store.Tag{{Key: "k", Value: fmt.Sprint(first, last, records)}}
+			r.options.Tags = func(first, last, records int64) []Tag {
+				return []Tag{{Key: "k", Value: fmt.Sprint(first, last, records)}}
 			}
 			r.start()
 			r.put("- g0a - g0a")

@@ -1,5 +1,5 @@
-// Package sink has the parts that the S3 sink classes share: the connector, the set-up of a task, and helpers for
-// settings and names.
+// Package sink has the parts that the sink classes of object stores share: the connector, the set-up of a task, and
+// helpers for settings and names.
 package sink
 
 import (
@@ -12,7 +12,6 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
 	"github.com/troupeio/troupe/connectors/internal/taskconfig"
 	"github.com/troupeio/troupe/internal/advice"
 )
@@ -20,13 +19,32 @@ import (
 // checkTimeout limits the check of the bucket, so that an outage does not hold up a validation or a start.
 const checkTimeout = 3 * time.Second
 
+// Connection describes how a class reaches the bucket of one configuration.
+type Connection struct {
+	// Open returns a client. It sends no request.
+	Open func() (engine.Store, error)
+	// Check sends one request to the bucket. The error of a missing bucket has the cause [advice.NotFound].
+	Check func(ctx context.Context) error
+	// Pause is the time between two attempts of an upload during an outage.
+	Pause time.Duration
+	// BucketSetting is the setting for which a validation reports a missing bucket.
+	BucketSetting string
+}
+
+func (c Connection) checkBucket(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	return c.Check(ctx)
+}
+
 // Class describes a sink class. Its functions get values that Def has accepted.
 type Class struct {
 	Name, TaskName string
+	MetricPrefix   string // starts the names of the tasks' metrics
 	Def            func() *configdef.Def
 	Lacks          func(config map[string]string) error
-	Connection     func(v *configdef.Values) store.Config
-	// Options returns the engine's options, except for Store, Pause and Limits.
+	Connection     func(v *configdef.Values) Connection
+	// Options returns the engine's options, except for Store, Pause, Limits and MetricPrefix.
 	Options func(v *configdef.Values, tc connectors.SinkTaskContext) engine.Options
 	// Warnings returns messages that each start with the name of a setting.
 	Warnings func(v *configdef.Values) []string
@@ -57,26 +75,13 @@ func (c *Class) configure(tc connectors.SinkTaskContext, config map[string]strin
 		return engine.Options{}, err
 	}
 	connection := c.Connection(v)
-	client, err := store.New(connection)
+	client, err := connection.Open()
 	if err != nil {
 		return engine.Options{}, err
 	}
 	o := c.Options(v, tc)
-	o.Store, o.Pause, o.Limits = client, connection.Pause, engine.ParseLimits(v)
+	o.Store, o.Pause, o.Limits, o.MetricPrefix = client, connection.Pause, engine.ParseLimits(v), c.MetricPrefix
 	return o, nil
-}
-
-// checkBucket sends one request to the bucket.
-func checkBucket(ctx context.Context, connection store.Config) error {
-	connection.Attempts = 1
-	client, err := store.New(connection)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	return client.CheckBucket(ctx)
 }
 
 func isMissing(err error) bool { return advice.Of(err).Cause == advice.NotFound }
@@ -94,7 +99,7 @@ func (c *connector) Start(ctx context.Context, cc connectors.ConnectorContext, c
 	if err != nil {
 		return err
 	}
-	if err := checkBucket(ctx, c.class.Connection(v)); isMissing(err) {
+	if err := c.class.Connection(v).checkBucket(ctx); isMissing(err) {
 		return err
 	} else if err != nil {
 		cc.Log().Warn("The bucket could not be checked: " + err.Error())
@@ -118,8 +123,8 @@ func (c *connector) Stop(context.Context) error { return nil }
 func (c *connector) Validate(ctx context.Context, config map[string]string) (map[string][]string, error) {
 	if v, err := c.class.parse(config); err == nil { // the definition reports its own errors
 		connection := c.class.Connection(v)
-		if err := checkBucket(ctx, connection); isMissing(err) {
-			return map[string][]string{connection.Settings.Bucket: {err.Error()}}, nil
+		if err := connection.checkBucket(ctx); isMissing(err) {
+			return map[string][]string{connection.BucketSetting: {err.Error()}}, nil
 		}
 	}
 	return nil, nil

@@ -3,7 +3,9 @@ package sink
 import (
 	"cmp"
 	"strings"
+	"unicode/utf8"
 
+	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 )
 
@@ -12,6 +14,23 @@ const (
 	// replaySuffixBytes is the longest suffix that the engine gives the objects of a replay.
 	replaySuffixBytes = 24
 )
+
+// MaxNameBytes is the length of the longest object name.
+const MaxNameBytes = 1024
+
+// CheckName returns a data error if an object cannot be stored under a name.
+func CheckName(name string) error {
+	switch {
+	case name == "":
+		return data.Errorf("the object's name would be empty")
+	case len(name) > MaxNameBytes:
+		return data.Errorf("the object's name would have %d bytes, and the store allows %d: %.80q", len(name),
+			MaxNameBytes, name)
+	case !utf8.ValidString(name):
+		return data.Errorf("the object's name would not be valid UTF-8: %.200q", name)
+	}
+	return nil
+}
 
 // Interner returns the same string for the same bytes, so that routing a record allocates nothing. It remembers a
 // limited number of strings, and is not safe for concurrent use.

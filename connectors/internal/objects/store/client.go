@@ -15,13 +15,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-	"unicode/utf8"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/troupeio/troupe/codec/configdef"
-	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/awsauth"
 	"github.com/troupeio/troupe/internal/retry"
@@ -29,9 +27,8 @@ import (
 
 // Limits of S3.
 const (
-	MaxNameBytes = 1024
-	MinPartSize  = 5 << 20
-	maxParts     = 10000
+	MinPartSize = 5 << 20
+	maxParts    = 10000
 )
 
 // Config describes the connection to one bucket.
@@ -152,20 +149,6 @@ func checkBucketName(name string) error {
 	if strings.Contains(name, "/") && !strings.HasPrefix(name, "arn:") {
 		return errors.New("give only the bucket's name, without s3:// and without a directory, which belongs in " +
 			"topics.dir")
-	}
-	return nil
-}
-
-// CheckName returns a data error if S3 cannot store an object under a name.
-func CheckName(name string) error {
-	switch {
-	case name == "":
-		return data.Errorf("the object's name would be empty")
-	case len(name) > MaxNameBytes:
-		return data.Errorf("the object's name would have %d bytes, and S3 allows %d: %.80q", len(name), MaxNameBytes,
-			name)
-	case !utf8.ValidString(name):
-		return data.Errorf("the object's name would not be valid UTF-8: %.200q", name)
 	}
 	return nil
 }

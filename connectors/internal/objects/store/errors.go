@@ -13,13 +13,14 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/objects/engine"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/redact"
 )
 
 // The errors of [Client.Get] and [Client.Modified] that concern one object.
 var (
-	ErrNotFound = errors.New("the object does not exist")
+	ErrNotFound = engine.ErrNotFound
 	ErrChanged  = errors.New("the object was replaced")
 )
 

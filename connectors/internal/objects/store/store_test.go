@@ -25,6 +25,8 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/tlsconfig"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/objects/engine"
+	"github.com/troupeio/troupe/connectors/internal/objects/sink"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/testrig/awstest"
 	"github.com/troupeio/troupe/internal/testrig/s3test"
@@ -90,14 +92,14 @@ func TestNamesAreSentUnchanged(t *testing.T) {
 	names := []string{"/lead", "a//b", "a/../b", "./x", "a b+c", "é/😀", "%41?x=1#y&z", "tab\t\\",
 		strings.Repeat("n", 1024)}
 	for _, name := range names {
-		must(t, CheckName(name))
+		must(t, sink.CheckName(name))
 		must(t, put(t.Context(), c, name, nil))
 	}
 	if slices.Sort(names); !slices.Equal(server.Keys(bucket), names) {
 		t.Errorf("the store has %q, want %q", server.Keys(bucket), names)
 	}
 	for _, name := range []string{"", "\xff", strings.Repeat("é", 513)} {
-		if err := CheckName(name); connectors.ClassOf(err) != connectors.Poison {
+		if err := sink.CheckName(name); connectors.ClassOf(err) != connectors.Poison {
 			t.Errorf("%.9q: %v, want a bad record", name, err)
 		}
 	}
@@ -111,7 +113,7 @@ func TestSeaweedFS(t *testing.T) {
 	must(t, c.CheckBucket(ctx))
 	must(t, put(ctx, c, "d/t+0+1 é", large))
 	must(t, put(ctx, c, "d/sub/empty", nil))
-	must(t, c.Tag(ctx, "d/t+0+1 é", []Tag{{"a", "1"}, {"b", "2"}}))
+	must(t, c.Tag(ctx, "d/t+0+1 é", []engine.Tag{{Key: "a", Value: "1"}, {Key: "b", Value: "2"}}))
 	var listed []Object
 	must(t, c.List(ctx, Listing{Prefix: "d/t"}, func(objects []Object) error {
 		if listed = objects; len(objects) != 1 {

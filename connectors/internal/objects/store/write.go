@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/objects/engine"
 )
 
 // abortTimeout limits the clean-up after a failed multipart upload, which also delays a task's stop.
@@ -146,11 +147,8 @@ func (c *Client) upload(ctx context.Context, op operation, body *guardedBody, of
 	})
 }
 
-// Tag is a tag of an object.
-type Tag struct{ Key, Value string }
-
 // Tag replaces the tags of an object.
-func (c *Client) Tag(ctx context.Context, name string, tags []Tag) error {
+func (c *Client) Tag(ctx context.Context, name string, tags []engine.Tag) error {
 	set := make([]types.Tag, len(tags))
 	for i, t := range tags {
 		set[i] = types.Tag{Key: &t.Key, Value: &t.Value}

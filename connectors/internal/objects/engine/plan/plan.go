@@ -1,4 +1,4 @@
-// Package plan encodes the plans that an S3 sink task stores with a partition's committed offset. A plan describes the
+// Package plan encodes the plans that a sink task stores with a partition's committed offset. A plan describes the
 // rotations that follow that offset, so that any task can write the same objects again.
 //
 // The encoding is stored data: a version byte, the hash of the settings, and the rotations. Numbers are varints, and
