@@ -13,7 +13,7 @@ import (
 	"github.com/troupeio/troupe/connectors/internal/objects/confluent"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine"
 	"github.com/troupeio/troupe/connectors/internal/objects/sink"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
+	"github.com/troupeio/troupe/connectors/s3/internal/store"
 )
 
 // confluentPlugin returns Confluent's sink class.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/connectors/connectortest"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
+	"github.com/troupeio/troupe/connectors/s3/internal/store"
 )
 
 // model runs a task's listings and offsets on a bucket of names, with its own clock.

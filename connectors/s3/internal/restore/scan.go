@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/codec/data"
-	"github.com/troupeio/troupe/connectors/internal/objects/store"
+	"github.com/troupeio/troupe/connectors/s3/internal/store"
 )
 
 const (
