@@ -86,8 +86,8 @@ seeds:
 races:
 	scripts/test.sh race $@ ./actors/... ./cluster/... ./restapi/... ./connectors/jdbc/... \
 		./connectors/internal/database/... ./internal/kafkaprops/...
-	scripts/test.sh race $@-sinks -short ./connectors/s3/... ./connectors/internal/objects/... ./connectors/search/... ./connectors/httpsink/... \
-		./connectors/internal/batch/... ./internal/httpclient/...
+	scripts/test.sh race $@-sinks -short ./connectors/s3/... ./connectors/internal/objects/... \
+		./connectors/search/... ./connectors/httpsink/... ./connectors/internal/batch/... ./internal/httpclient/...
 
 # The end-to-end tests in their long forms, with their bounds on wall time.
 bounds: build

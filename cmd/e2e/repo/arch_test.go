@@ -132,6 +132,15 @@ func bindsCDCToDatabase(pkg, dependency string) bool {
 		slices.ContainsFunc(databaseCode, func(prefix string) bool { return strings.HasPrefix(dependency, prefix) })
 }
 
+// storeCode lists the prefixes of the packages that belong to one object store.
+var storeCode = []string{"github.com/aws/", module + "internal/awsauth", module + "connectors/s3"}
+
+// bindsObjectsToStore reports whether an import ties the shared code of object sinks to one store.
+func bindsObjectsToStore(pkg, dependency string) bool {
+	return strings.HasPrefix(pkg+"/", "connectors/internal/objects/") &&
+		slices.ContainsFunc(storeCode, func(prefix string) bool { return strings.HasPrefix(dependency, prefix) })
+}
+
 func floor(pkg string) int {
 	if strings.HasPrefix(pkg, "internal/") {
 		return -1
@@ -185,6 +194,9 @@ func TestImportsPointOneWay(t *testing.T) {
 			name, _ := strconv.Unquote(imp.Path.Value)
 			if bindsCDCToDatabase(pkg, name) {
 				t.Errorf("%s imports %s; move that code to the database's connector", path, name)
+			}
+			if bindsObjectsToStore(pkg, name) {
+				t.Errorf("%s imports %s; move that code to the store's connector", path, name)
 			}
 			if ours, ok := strings.CutPrefix(name, module); ok {
 				if !mayImport(pkg, ours) {
