@@ -7,9 +7,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"reflect"
 	"time"
+
+	"github.com/troupeio/troupe/internal/atomicfile"
 )
 
 // format is the version of the file and of the topic's records.
@@ -59,15 +60,9 @@ func (f File) Update(_ context.Context, _ []string, change func(Revisions) Revis
 
 // replace writes the file so that a crash leaves either the old or the new content.
 func (f File) replace(content fileContent) error {
-	temp, err := os.CreateTemp(filepath.Dir(string(f)), filepath.Base(string(f))+".*.tmp")
+	text, err := json.Marshal(content)
 	if err != nil {
 		return err
 	}
-	if err = errors.Join(json.NewEncoder(temp).Encode(content), temp.Sync(), temp.Close()); err == nil {
-		err = os.Rename(temp.Name(), string(f))
-	}
-	if err != nil {
-		_ = os.Remove(temp.Name())
-	}
-	return err
+	return atomicfile.Write(string(f), append(text, '\n'), 0o600)
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/cluster/group"
+	"github.com/troupeio/troupe/internal/atomicfile"
 )
 
 // A life is one run of a node's process. A node that starts again reports how its previous
@@ -223,17 +224,14 @@ func (l *lives) write() {
 		if err != nil {
 			return err
 		}
-		f, err := os.CreateTemp(filepath.Dir(l.path), ".life-*")
+		if err := atomicfile.Write(l.path, append(line, '\n'), 0o600); err != nil {
+			return err
+		}
+		f, err := os.OpenFile(l.path, os.O_WRONLY|os.O_APPEND, 0)
 		if err != nil {
 			return err
 		}
-		defer f.Close() //nolint:errcheck // the line is written, and the runtime has a descriptor of its own
-		if _, err := f.Write(append(line, '\n')); err != nil {
-			return errors.Join(err, os.Remove(f.Name()))
-		}
-		if err := os.Rename(f.Name(), l.path); err != nil {
-			return errors.Join(err, os.Remove(f.Name()))
-		}
+		defer f.Close() //nolint:errcheck // the runtime has a descriptor of its own
 		return debug.SetCrashOutput(f, debug.CrashOptions{})
 	}()
 	if err != nil {

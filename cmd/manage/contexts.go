@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupeio/troupe/internal/atomicfile"
 	"github.com/troupeio/troupe/restapi"
 )
 
@@ -68,10 +69,7 @@ func (io *IO) save(k *knownClusters) error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(file+".new", append(b, '\n'), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(file+".new", file)
+	return atomicfile.Write(file, append(b, '\n'), 0o600)
 }
 
 // contexts lists, adds, chooses and removes clusters.

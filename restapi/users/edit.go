@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/troupeio/troupe/internal/atomicfile"
 )
 
 // newFileComment heads a file that [Edit] creates.
@@ -102,7 +104,7 @@ func (f *File) encode() ([]byte, error) {
 
 // Edit applies change to the users file at path, and creates the file if it is missing. It replaces the file in one
 // step, so a worker never reads a part of it, and concurrent edits wait for each other.
-func Edit(path string, change func(*File) error) (err error) {
+func Edit(path string, change func(*File) error) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
@@ -110,31 +112,36 @@ func Edit(path string, change func(*File) error) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if err != nil {
-			_ = next.Close()
-			_ = os.Remove(next.Name())
+	text, err := edited(path, change)
+	if err == nil {
+		if err = copyAccess(next, path); err != nil {
+			err = fmt.Errorf("writing the users file: %w", err)
 		}
-	}()
+	}
+	if err != nil {
+		_ = next.Close()
+		_ = os.Remove(next.Name())
+		return err
+	}
+	if err := atomicfile.Commit(next, path, text); err != nil {
+		return fmt.Errorf("writing the users file: %w", err)
+	}
+	return nil
+}
+
+// edited returns the text of the users file at path after change.
+func edited(path string, change func(*File) error) ([]byte, error) {
 	f, err := Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		f, err = &File{document: emptyDocument(newFileComment)}, nil
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := change(f); err != nil {
-		return err
+		return nil, err
 	}
-	text, err := f.encode()
-	if err != nil {
-		return err
-	}
-	_, err = next.Write(text)
-	if err := errors.Join(err, copyAccess(next, path), next.Sync(), next.Close()); err != nil {
-		return fmt.Errorf("writing the users file: %w", err)
-	}
-	return os.Rename(next.Name(), path)
+	return f.encode()
 }
 
 // lockWait is how long an edit waits for another edit of the same file.

@@ -8,7 +8,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
+
+	"github.com/troupeio/troupe/internal/atomicfile"
 )
 
 // Entry is one offset: the bytes that would be a record's key and value in the
@@ -44,54 +45,8 @@ func Read(path string) ([]Entry, error) {
 //
 // The file path + ".tmp" is used on the way, so one process may write at a time.
 func Write(path string, entries []Entry) error {
-	if err := replace(path, Encode(entries)); err != nil {
+	if err := atomicfile.Update(path, Encode(entries), 0o666); err != nil {
 		return fmt.Errorf("writing offsets: %w", err)
 	}
 	return nil
-}
-
-func replace(path string, text []byte) (err error) {
-	if real, err := filepath.EvalSymlinks(path); err == nil {
-		path = real
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	temp := path + ".tmp"
-	// One that a crash left behind is removed, not written to: it might be a link.
-	if err := os.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(temp)
-		}
-	}()
-	if info, statErr := os.Stat(path); statErr == nil {
-		err = f.Chmod(info.Mode().Perm())
-	}
-	if err == nil {
-		_, err = f.Write(text)
-	}
-	if err == nil {
-		err = f.Sync()
-	}
-	if e := f.Close(); err == nil {
-		err = e
-	}
-	if err != nil {
-		return err
-	}
-	if err := os.Rename(temp, path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	defer func() { _ = dir.Close() }()
-	return dir.Sync()
 }

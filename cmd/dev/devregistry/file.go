@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+
+	"github.com/troupeio/troupe/internal/atomicfile"
 )
 
 // format is the form of the file: the state as one JSON document, and behind it the
@@ -129,34 +131,16 @@ func (f *file) append(c *change) (err error) {
 
 // snapshot replaces the file by one with that state, whole or not at all. What a kill
 // leaves of the new one is overwritten by the next.
-func (f *file) snapshot(s *state) (err error) {
+func (f *file) snapshot(s *state) error {
 	text, err := json.MarshalIndent(s, "", " ")
 	if err != nil {
 		return err
 	}
 	text = append(text, '\n')
 	f.size = -1
-	out, err := os.OpenFile(f.path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
+	if err := atomicfile.Update(f.path, text, 0o600); err != nil {
 		return err
 	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(out.Name())
-		}
-	}()
-	_, err = out.Write(text)
-	if err == nil {
-		err = out.Sync()
-	}
-	if e := out.Close(); err == nil {
-		err = e
-	}
-	if err == nil {
-		err = os.Rename(out.Name(), f.path)
-	}
-	if err == nil {
-		f.size = int64(len(text))
-	}
-	return err
+	f.size = int64(len(text))
+	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/troupeio/troupe/internal/atomicfile"
 )
 
 // hostJar is made by make host-jar from connectors/jar/java.
@@ -25,7 +27,7 @@ func unpack(own string) (string, error) {
 	return put(own, name)
 }
 
-func put(dir, name string) (_ string, err error) {
+func put(dir, name string) (string, error) {
 	path := filepath.Join(dir, name)
 	if have, err := os.ReadFile(path); err == nil && bytes.Equal(have, hostJar) {
 		return path, nil
@@ -33,21 +35,5 @@ func put(dir, name string) (_ string, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", err
 	}
-	f, err := os.CreateTemp(dir, name+".*")
-	if err != nil {
-		return "", err
-	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(f.Name())
-		}
-	}()
-	_, err = f.Write(hostJar)
-	if closed := f.Close(); err == nil {
-		err = closed
-	}
-	if err != nil {
-		return "", err
-	}
-	return path, os.Rename(f.Name(), path) // another worker may do the same
+	return path, atomicfile.Write(path, hostJar, 0o600) // another worker may do the same
 }

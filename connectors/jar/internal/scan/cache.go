@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/troupeio/troupe/internal/atomicfile"
 )
 
 // cacheFormat changes whenever the same jars would give something else.
@@ -101,23 +103,8 @@ func (c *cache) write(f cacheFile) error {
 	if err != nil {
 		return err
 	}
-	dir := filepath.Dir(c.file)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Dir(c.file), 0o700); err != nil {
 		return err
 	}
-	tmp, err := os.CreateTemp(dir, filepath.Base(c.file)+".*")
-	if err != nil {
-		return err
-	}
-	_, err = tmp.Write(b)
-	if closed := tmp.Close(); err == nil {
-		err = closed
-	}
-	if err == nil {
-		err = os.Rename(tmp.Name(), c.file)
-	}
-	if err != nil {
-		_ = os.Remove(tmp.Name())
-	}
-	return err
+	return atomicfile.Write(c.file, b, 0o600)
 }
