@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // Worker holds the worker's converters, which are what a connector gets that names
@@ -16,14 +17,18 @@ type Worker struct {
 
 // CommonDef returns the settings of every connector as ConnectorConfig declares
 // them: converters without default.
-func CommonDef() *configdef.Def { return configdef.New(commonKeys()...) }
+func CommonDef() *configdef.Def { return configdef.New(commonconfig.CommonKeys()...) }
 
 // SourceDef returns the settings of source connectors; SinkDef and it are what
 // documentation and GET …/config show: converters have no default there.
-func SourceDef() *configdef.Def { return configdef.New(append(commonKeys(), sourceKeys()...)...) }
+func SourceDef() *configdef.Def {
+	return configdef.New(append(commonconfig.CommonKeys(), commonconfig.SourceKeys()...)...)
+}
 
 // SinkDef returns the settings of sink connectors.
-func SinkDef() *configdef.Def { return configdef.New(append(commonKeys(), sinkKeys()...)...) }
+func SinkDef() *configdef.Def {
+	return configdef.New(append(commonconfig.CommonKeys(), commonconfig.SinkKeys()...)...)
+}
 
 var converterKinds = map[string]connectors.Kind{
 	"key.converter":    connectors.ConverterKind,

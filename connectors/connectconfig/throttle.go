@@ -5,28 +5,17 @@ import (
 	"strings"
 
 	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // Settings that bound what a connector moves. They take effect in running tasks.
 const (
-	ThrottleRecords = "throttle.records.per.second"
-	ThrottleBytes   = "throttle.bytes.per.second"
+	ThrottleRecords = commonconfig.ThrottleRecords
+	ThrottleBytes   = commonconfig.ThrottleBytes
 )
 
 // ThrottleDef declares the settings that bound what any connector moves.
-func ThrottleDef() *configdef.Def {
-	return configdef.New(
-		configdef.Key{Name: ThrottleRecords, Type: configdef.Long, Importance: configdef.Low, Validator: configdef.NullOr(configdef.AtLeast(1)),
-			Group: "Troupe", Order: 1, Width: configdef.WidthShort, DisplayName: "Records per second",
-			Doc: "The maximum number of records per second that the connector reads, divided equally among its " +
-				"tasks. A change takes effect without a restart. By default there is no limit."},
-		configdef.Key{Name: ThrottleBytes, Type: configdef.Long, Importance: configdef.Low, Validator: configdef.NullOr(configdef.AtLeast(1)),
-			Group: "Troupe", Order: 2, Width: configdef.WidthShort, DisplayName: "Bytes per second",
-			Doc: "The maximum number of key and value bytes per second that the connector reads, divided " +
-				"equally among its tasks. A change takes effect without a restart. By default there is no " +
-				"limit."},
-	)
-}
+func ThrottleDef() *configdef.Def { return configdef.New(commonconfig.ThrottleKeys()...) }
 
 // Limits are what a connector may read in a second; 0: as much as it can.
 type Limits struct{ Records, Bytes float64 }

@@ -1,4 +1,4 @@
-package connectconfig
+package commonconfig
 
 import "github.com/troupeio/troupe/codec/configdef"
 
@@ -13,8 +13,8 @@ const (
 	groupOffsetsTopic  = "offsets.topic"
 )
 
-// commonKeys are the settings that every connector has. Those that depend on the plugins are completed by enrich.
-func commonKeys() []configdef.Key {
+// CommonKeys are the settings that every connector has. connectconfig completes those that depend on plugins.
+func CommonKeys() []configdef.Key {
 	return []configdef.Key{
 		{
 			Name: "name", Type: configdef.String, Default: configdef.Required, Importance: configdef.High,
@@ -120,8 +120,8 @@ func commonKeys() []configdef.Key {
 	}
 }
 
-// sourceKeys are the further settings of source connectors.
-func sourceKeys() []configdef.Key {
+// SourceKeys are the further settings of source connectors.
+func SourceKeys() []configdef.Key {
 	return []configdef.Key{
 		{
 			Name: "topic.creation.groups", Type: configdef.List, Default: "", Importance: configdef.Low,
@@ -156,8 +156,8 @@ func sourceKeys() []configdef.Key {
 	}
 }
 
-// sinkKeys are the further settings of sink connectors.
-func sinkKeys() []configdef.Key {
+// SinkKeys are the further settings of sink connectors.
+func SinkKeys() []configdef.Key {
 	return []configdef.Key{
 		{
 			Name: "topics", Type: configdef.List, Default: "", Importance: configdef.High,
@@ -186,5 +186,26 @@ func sinkKeys() []configdef.Key {
 			Group: groupErrors, Order: 8, Width: configdef.WidthMedium, DisplayName: "Enable Error Context Headers",
 			Doc: "If true, add headers containing error context to the messages written to the dead letter queue. To avoid clashing with headers from the original record, all error context header keys, all error context header keys will start with <code>__connect.errors.</code>",
 		},
+	}
+}
+
+// Settings that limit a connector's rate.
+const (
+	ThrottleRecords = "throttle.records.per.second"
+	ThrottleBytes   = "throttle.bytes.per.second"
+)
+
+// ThrottleKeys are the settings that limit the rate of any connector.
+func ThrottleKeys() []configdef.Key {
+	return []configdef.Key{
+		{Name: ThrottleRecords, Type: configdef.Long, Importance: configdef.Low, Validator: configdef.NullOr(configdef.AtLeast(1)),
+			Group: "Troupe", Order: 1, Width: configdef.WidthShort, DisplayName: "Records per second",
+			Doc: "The maximum number of records per second that the connector reads, divided equally among its " +
+				"tasks. A change takes effect without a restart. By default there is no limit."},
+		{Name: ThrottleBytes, Type: configdef.Long, Importance: configdef.Low, Validator: configdef.NullOr(configdef.AtLeast(1)),
+			Group: "Troupe", Order: 2, Width: configdef.WidthShort, DisplayName: "Bytes per second",
+			Doc: "The maximum number of key and value bytes per second that the connector reads, divided " +
+				"equally among its tasks. A change takes effect without a restart. By default there is no " +
+				"limit."},
 	}
 }
