@@ -74,10 +74,6 @@ type ReplayAnswer struct {
 	Next *string `json:"next"`
 }
 
-// LetterPreviewSetting is a connector's setting that says how its dead letters are shown: by their
-// form, or with the value text as they are.
-const LetterPreviewSetting = "errors.deadletterqueue.preview"
-
 // letterOwnerSuffix makes a name that no connector can have.
 const letterOwnerSuffix = "\tdead letters"
 

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"runtime/pprof"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +18,7 @@ import (
 	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // Messages that a connector's actor takes.
@@ -341,7 +341,7 @@ func (r *connRun) run() error {
 	r.k.info.Class.Store(p.Class)
 	r.k.info.Ver.Store(p.Version)
 	if p.Kind == connectors.SourceKind {
-		r.offset = r.offsetReads.Reader(w.Offsets(r.k.name, r.k.want.Epoch, OwnOffsets(config)))
+		r.offset = r.offsetReads.Reader(w.Offsets(r.k.name, r.k.want.Epoch, commonconfig.Parse(config).OffsetsTopic))
 		if err := checkTopicCreation(w.TopicCreation, config); err != nil {
 			return err
 		}
@@ -394,14 +394,11 @@ func (r *connRun) run() error {
 
 // makeConfigs asks the plugin for its tasks' configurations.
 func (r *connRun) makeConfigs(plugin connectors.Connector, p *connectors.Plugin, config map[string]string) error {
-	maxTasks := 1
-	if t := config["tasks.max"]; t != "" {
-		n, err := strconv.Atoi(t)
-		if err != nil || n < 1 {
-			return connectors.ConfigError("Invalid value %s for configuration tasks.max: Value must be at least 1", t)
-		}
-		maxTasks = n
+	if err := commonconfig.Check(config, commonconfig.TasksMax); err != nil {
+		return err
 	}
+	settings := commonconfig.Parse(config)
+	maxTasks := settings.TasksMax
 	made := make(chan []map[string]string, 1)
 	if err := r.call("making task configurations", func(ctx context.Context) error {
 		configs, err := plugin.TaskConfigs(ctx, maxTasks)
@@ -412,7 +409,7 @@ func (r *connRun) makeConfigs(plugin connectors.Connector, p *connectors.Plugin,
 	}
 	configs := slices.Clone(<-made) // the plugin may keep its slice
 	if len(configs) > maxTasks {
-		if config["tasks.max.enforce"] != "false" {
+		if settings.EnforceTasksMax {
 			return &connectors.Error{JavaClass: "org.apache.kafka.connect.runtime.TooManyTasksException", Class: connectors.Configuration,
 				Msg: fmt.Sprintf("The connector %s has generated %d tasks, which is greater than %d, the maximum number of tasks it is configured to create. This behaviour should be considered a bug and is disallowed. If necessary, it can be permitted by reconfiguring the connector with 'tasks.max.enforce' set to false; however, this option will be removed in a future release of Kafka Connect.", r.k.name, len(configs), maxTasks)}
 		}

@@ -20,7 +20,7 @@ const (
 
 // consumerDefaults sets what a sink's consumer has by default and Kafka's has not, where
 // the user has not set it. All values are Kafka's properties, in milliseconds.
-func consumerDefaults(props, config map[string]string) {
+func consumerDefaults(props map[string]string, tasksMax int) {
 	give := func(name, value string) {
 		if _, ok := props[name]; !ok {
 			props[name] = value
@@ -29,7 +29,7 @@ func consumerDefaults(props, config map[string]string) {
 	if serverSide(props) {
 		return // the times are the broker's to say
 	}
-	if tasks := strings.TrimSpace(config["tasks.max"]); tasks != "" && tasks != "1" {
+	if tasksMax > 1 {
 		give("heartbeat.interval.ms", sharedHeartbeat)
 	}
 	give("session.timeout.ms", consumerSession)

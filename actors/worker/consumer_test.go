@@ -3,6 +3,8 @@ package worker
 import (
 	"maps"
 	"testing"
+
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // TestConsumerDefaults: what a sink's consumer has where the user says nothing; what the
@@ -23,7 +25,7 @@ func TestConsumerDefaults(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			props := map[string]string{}
 			maps.Copy(props, tt.props)
-			consumerDefaults(props, tt.task)
+			consumerDefaults(props, commonconfig.Parse(tt.task).TasksMax)
 			maps.DeleteFunc(props, func(k, _ string) bool { _, given := tt.props[k]; return given })
 			if !maps.Equal(props, tt.want) {
 				t.Errorf("added %v, want %v", props, tt.want)

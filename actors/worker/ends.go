@@ -13,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/codec/javaregex"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -35,9 +36,10 @@ func (w *Worker) Ends(ctx context.Context, name string, config map[string]string
 		return out, err
 	}
 	defer adm.Close()
-	topics := list(config["topics"])
+	settings := commonconfig.Parse(config)
+	topics := settings.Topics
 	if len(topics) == 0 {
-		if topics, err = matching(ctx, adm, config["topics.regex"]); err != nil || len(topics) == 0 {
+		if topics, err = matching(ctx, adm, settings.TopicsRegex); err != nil || len(topics) == 0 {
 			return out, err
 		}
 	}
@@ -77,7 +79,7 @@ func (w *Worker) admin(name string, config map[string]string) (*kadm.Client, err
 
 // matching returns the topics whose names a Java pattern matches, but internal ones.
 func matching(ctx context.Context, adm *kadm.Client, regex string) ([]string, error) {
-	pattern, err := javaregex.Compile(strings.TrimSpace(regex))
+	pattern, err := javaregex.Compile(regex)
 	if err != nil {
 		return nil, connectors.ConfigError("Invalid value %s for configuration topics.regex: Invalid regex: %v", regex, err)
 	}
@@ -93,9 +95,10 @@ func matching(ctx context.Context, adm *kadm.Client, regex string) ([]string, er
 
 // Reads reports whether a sink connector with a configuration reads a topic.
 func Reads(config map[string]string, topic string) bool {
-	if slices.Contains(list(config["topics"]), topic) {
+	settings := commonconfig.Parse(config)
+	if slices.Contains(settings.Topics, topic) {
 		return true
 	}
-	pattern, err := javaregex.Compile(strings.TrimSpace(config["topics.regex"]))
-	return err == nil && strings.TrimSpace(config["topics.regex"]) != "" && pattern.MatchString(topic)
+	pattern, err := javaregex.Compile(settings.TopicsRegex)
+	return err == nil && settings.TopicsRegex != "" && pattern.MatchString(topic)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/actors/source"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -32,11 +33,6 @@ type ExactlyOnce struct {
 // recorder is an [source.OffsetStore] that gives the records that it would write.
 type recorder interface {
 	Records(ctx context.Context, offsets []source.PartitionOffset) ([]*kgo.Record, error)
-}
-
-// OwnOffsets is the topic that a source connector has for its offsets; "" for none.
-func OwnOffsets(config map[string]string) string {
-	return strings.TrimSpace(config["offsets.storage.topic"])
 }
 
 // TransactionalID is that of a source task's producer: Kafka Connect's.
@@ -58,29 +54,21 @@ func (w *Worker) transactions(id connectors.TaskID, epoch int64, own string, off
 // transactionEnds says when a transaction ends: where the plugin says, or after an interval, which
 // is 0 for "when what was polled is written".
 func transactionEnds(config map[string]string, flush time.Duration) (byPlugin bool, after time.Duration, err error) {
-	const boundary, interval = "transaction.boundary", IntervalSetting
-	switch v := strings.TrimSpace(config[boundary]); strings.ToLower(v) {
-	case "", "poll":
-		return false, 0, nil
-	case "connector":
-		return true, 0, nil
-	case "interval":
-	default:
-		return false, 0, connectors.ConfigError("Invalid value %s for configuration %s: String must be one of (case insensitive): INTERVAL, POLL, CONNECTOR", v, boundary)
+	if err := commonconfig.Check(config, commonconfig.Boundary); err != nil {
+		return false, 0, err
 	}
-	v := strings.TrimSpace(config[interval])
-	if v == "" {
+	s := commonconfig.Parse(config)
+	if s.Boundary != "interval" {
+		return s.Boundary == "connector", 0, nil
+	}
+	if err := commonconfig.Check(config, commonconfig.BoundaryInterval); err != nil {
+		return false, 0, err
+	}
+	if s.BoundaryInterval == nil {
 		return false, flush, nil
 	}
-	ms, err := strconv.ParseInt(v, 10, 64)
-	if err != nil || ms < 0 {
-		return false, 0, connectors.ConfigError("Invalid value %s for configuration %s: it has to be a number of milliseconds, 0 or more", v, interval)
-	}
-	return false, time.Duration(ms) * time.Millisecond, nil
+	return false, *s.BoundaryInterval, nil
 }
-
-// IntervalSetting is the connector's setting for the time between two commits of transactions.
-const IntervalSetting = "transaction.boundary.interval.ms"
 
 // CheckInterval returns an error if a source's transactions would time out before their interval ends. flush is the
 // worker's offset.flush.interval.ms. Values that don't parse are left to other checks.
@@ -93,8 +81,8 @@ func CheckInterval(workerProps, config map[string]string, flush time.Duration) e
 	if timeout < 1 || interval.Milliseconds() <= timeout {
 		return nil
 	}
-	setting := IntervalSetting
-	if strings.TrimSpace(config[IntervalSetting]) == "" {
+	setting := commonconfig.BoundaryInterval
+	if commonconfig.Parse(config).BoundaryInterval == nil {
 		setting += ", by default the worker's offset.flush.interval.ms,"
 	}
 	return fmt.Errorf("%s is %d, which is above the producer's %s of %d: Kafka would abort the transactions "+

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupeio/troupe/actors/deadletter"
 	"github.com/troupeio/troupe/actors/worker"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/testrig/leasetest"
 )
 
@@ -135,7 +136,7 @@ func TestReplayChecksItsMemberID(t *testing.T) {
 	n.apply()
 	n.busy(t)
 	config := map[string]string{"name": "sink", "connector.class": "t.S", "topics": "in",
-		worker.DeadLetterTopic: "dead", "errors.deadletterqueue.topic.replication.factor": "1"}
+		commonconfig.DeadLetterTopic: "dead", "errors.deadletterqueue.topic.replication.factor": "1"}
 	replay := func(member string) (got worker.Replayed, err error) {
 		n.await(t, "the task's place", func() bool {
 			got, err = n.worker.Replay(t.Context(), worker.Replay{ID: sinkID, Queue: config, Until: time.Now().Add(time.Hour),

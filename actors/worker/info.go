@@ -38,10 +38,6 @@ type TaskInfo struct {
 	signals  source.Signals
 }
 
-// TapPreviewSetting is a connector's setting that says how its tap shows records: by their form,
-// or with the value text as they are.
-const TapPreviewSetting = "tap.preview"
-
 // PartNames are the plugins that a task is built from.
 type PartNames struct {
 	Connector              PluginName

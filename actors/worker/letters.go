@@ -8,14 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupeio/troupe/actors/deadletter"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
-
-// DeadLetterTopic is the setting that names a connector's dead letter queue.
-const DeadLetterTopic = "errors.deadletterqueue.topic.name"
-
-// DeadLetterTimestamp is the setting that selects the timestamps of a connector's dead-letter records.
-const DeadLetterTimestamp = "errors.deadletterqueue.timestamp"
 
 // Letters reads a page of a connector's dead letters; see [deadletter.Queue.Page]. config is the connector's,
 // resolved. It is safe to call from any goroutine.
@@ -41,7 +36,7 @@ func (w *Worker) openQueue(ctx context.Context, name string, config map[string]s
 	if err != nil {
 		return nil, configurationError("making the consumer of the dead letter queue", err)
 	}
-	return deadletter.OpenQueue(ctx, cl, strings.TrimSpace(config[DeadLetterTopic]))
+	return deadletter.OpenQueue(ctx, cl, commonconfig.Parse(config).DeadLetters.Topic)
 }
 
 // letterProps are the properties of a consumer that reads a dead letter queue: where the

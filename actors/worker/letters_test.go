@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupeio/troupe/actors/deadletter"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // letterTopic makes a dead letter queue with records, and a worker that can read it.
@@ -36,7 +37,7 @@ func letterTopic(t *testing.T, partitions int32, recs ...*kgo.Record) (*Worker, 
 		t.Fatal(err)
 	}
 	return &Worker{Config: Config{Props: map[string]string{"bootstrap.servers": strings.Join(c.ListenAddrs(), ",")}, Log: slog.New(slog.DiscardHandler)}},
-		map[string]string{DeadLetterTopic: "dead", "topics": "orders"}
+		map[string]string{commonconfig.DeadLetterTopic: "dead", "topics": "orders"}
 }
 
 // TestLettersPageByPage reads a queue of three partitions backwards, whole and filtered: each letter

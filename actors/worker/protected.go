@@ -9,6 +9,7 @@ import (
 	"github.com/troupeio/troupe/codec/javaregex"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/configprovider"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // topicGuard keeps a source from writing to internal topics whose names come from its records or transforms, which no
@@ -44,16 +45,15 @@ func (g topicGuard) Ensure(ctx context.Context, topic string) error {
 }
 
 // checkSubscription refuses a sink that reaches a protected topic through a config provider, whose value may have
-// changed since the configuration was checked. resolved is the connector's configuration.
-func (b *builder) checkSubscription(resolved map[string]string) error {
+// changed since the configuration was checked. resolved are the connector's settings.
+func (b *builder) checkSubscription(resolved commonconfig.Settings) error {
 	for _, key := range []string{"topics", "topics.regex"} {
-		value := resolved[key]
 		if !configprovider.HasReference(b.want.Connector[key]) {
 			continue
 		}
-		selects := func(topic string) bool { return slices.Contains(list(value), topic) }
+		selects := func(topic string) bool { return slices.Contains(resolved.Topics, topic) }
 		if key == "topics.regex" {
-			pattern, err := javaregex.Compile(strings.TrimSpace(value))
+			pattern, err := javaregex.Compile(resolved.TopicsRegex)
 			if err != nil {
 				continue // the subscription reports it
 			}

@@ -1,6 +1,10 @@
 package worker
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/troupeio/troupe/internal/commonconfig"
+)
 
 func protectedBuilder(config map[string]string) *builder {
 	w := &Worker{Config: Config{ProtectedTopics: []string{"configs", "audit"}}}
@@ -29,7 +33,8 @@ func TestSinkReachesNoProtectedTopicThroughAReference(t *testing.T) {
 		{"topics.regex", "${env:T}", "a.*", false},
 	} {
 		b := protectedBuilder(map[string]string{tc.key: tc.raw})
-		if err := b.checkSubscription(map[string]string{tc.key: tc.resolved}); (err == nil) != tc.allowed {
+		resolved := commonconfig.Parse(map[string]string{tc.key: tc.resolved})
+		if err := b.checkSubscription(resolved); (err == nil) != tc.allowed {
 			t.Errorf("%+v: %v", tc, err)
 		}
 	}

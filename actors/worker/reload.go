@@ -6,12 +6,12 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
@@ -58,7 +58,7 @@ func (r *reloader) watch(used ...lookup) {
 		r.cancel()
 	}
 	ttl, expires := shortestTTL(used)
-	if r.stopped || !expires || strings.EqualFold(strings.TrimSpace(used[0].resolved["config.action.reload"]), "none") {
+	if r.stopped || !expires || !commonconfig.Parse(used[0].resolved).Reload {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())

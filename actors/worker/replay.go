@@ -16,6 +16,7 @@ import (
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // Replay asks for dead letters to be sent through a connector's pipeline again.
@@ -324,7 +325,7 @@ func (r *replayer) home(l *deadletter.Letter) bool {
 	if l.Raw.Topic != "" {
 		return true
 	}
-	topics := list(r.want.Queue["topics"])
+	topics := commonconfig.Parse(r.want.Queue).Topics
 	if len(topics) != 1 {
 		r.result.Unknown++
 		return false

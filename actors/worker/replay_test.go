@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupeio/troupe/actors/deadletter"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -130,7 +131,7 @@ func (l *longQueue) replay(t *testing.T, want Replay) (offsets []int64, result R
 	if err != nil {
 		t.Fatal(err)
 	}
-	q, err := deadletter.OpenQueue(t.Context(), counted, l.config[DeadLetterTopic])
+	q, err := deadletter.OpenQueue(t.Context(), counted, l.config[commonconfig.DeadLetterTopic])
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,8 +3,6 @@ package worker
 import (
 	"cmp"
 	"context"
-	"maps"
-	"strings"
 
 	"github.com/troupeio/troupe/actors/deadletter"
 	"github.com/troupeio/troupe/actors/flow"
@@ -81,7 +79,7 @@ func (b *builder) sourceReplay(ctx context.Context) (_ *source.Parts, err error)
 		return nil, err
 	}
 	if dlq == nil { // a letter that fails again would have no place
-		return nil, connectors.ConfigError("the dead letter queue %s can't be written to; the log of the connector's tasks says why", p.config[DeadLetterTopic])
+		return nil, connectors.ConfigError("the dead letter queue %s can't be written to; the log of the connector's tasks says why", p.settings.DeadLetters.Topic)
 	}
 	id := "connector-replay-producer-" + b.id.String()
 	producer, err := b.producer(ctx, p, kafkaprops.ProducerProps(b.w.Props, p.config, id), id, nil, nil)
@@ -95,18 +93,17 @@ func (b *builder) sourceReplay(ctx context.Context) (_ *source.Parts, err error)
 
 // sourceLetters makes the dead letter queue of a source, if it has one.
 func (b *builder) sourceLetters(ctx context.Context, p *parts) (*deadletter.Writer, error) {
-	topic := strings.TrimSpace(p.config[DeadLetterTopic])
-	if topic == "" {
+	queue := p.settings.DeadLetters
+	if queue.Topic == "" {
 		return nil, nil
 	}
-	if strings.TrimSpace(p.config[deadLetterReplicas]) == "" { // Kafka Connect has no queue here that could fail for want of brokers
-		p.config = maps.Clone(p.config)
-		p.config[deadLetterReplicas] = "-1"
+	if !queue.ReplicasSet { // Kafka Connect has no queue here that could fail for want of brokers
+		queue.Replicas = -1
 	}
-	dlq, err := b.deadLetters(ctx, p, topic)
+	dlq, err := b.deadLetters(ctx, p, queue)
 	if err != nil && ctx.Err() == nil && kafkaclient.ClassOf(err) != connectors.Transient {
 		// Kafka Connect ignores the setting, so there are connectors that have it and run.
-		b.common.Log.Warn("records that this source leaves out are not kept: the dead letter queue can't be used", "topic", topic, "err", err)
+		b.common.Log.Warn("records that this source leaves out are not kept: the dead letter queue can't be used", "topic", queue.Topic, "err", err)
 		return nil, nil
 	}
 	if err != nil {
@@ -120,5 +117,3 @@ func (b *builder) sourceLetters(ctx context.Context, p *parts) (*deadletter.Writ
 	p.errors.Reporters = append([]pipeline.Reporter{dlq}, p.errors.Reporters...)
 	return dlq, nil
 }
-
-const deadLetterReplicas = "errors.deadletterqueue.topic.replication.factor"

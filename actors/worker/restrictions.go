@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/confine"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
@@ -53,7 +54,7 @@ func pluginKinds(config map[string]string, setting string) []connectors.Kind {
 	chain, rest, _ := strings.Cut(setting, ".")
 	alias, isType := strings.CutSuffix(rest, ".type")
 	switch {
-	case !isType || !slices.Contains(list(config[chain]), alias):
+	case !isType || !slices.Contains(commonconfig.List(config[chain]), alias):
 		return nil
 	case chain == "transforms":
 		return []connectors.Kind{connectors.TransformationKind}

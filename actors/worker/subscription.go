@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -13,13 +12,14 @@ import (
 
 	"github.com/troupeio/troupe/codec/javaregex"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/seldom"
 )
 
 // subscription makes the options for topics or topics.regex. watch is not nil when
 // topics are to be added while the client runs.
-func subscription(config map[string]string, excludeInternal bool, log *slog.Logger) (opts []kgo.Opt, watch func(context.Context, *kgo.Client) error, err error) {
-	topics, regex := list(config["topics"]), strings.TrimSpace(config["topics.regex"])
+func subscription(s commonconfig.Settings, excludeInternal bool, log *slog.Logger) (opts []kgo.Opt, watch func(context.Context, *kgo.Client) error, err error) {
+	topics, regex := s.Topics, s.TopicsRegex
 	switch {
 	case len(topics) > 0 && regex != "":
 		return nil, nil, connectors.ConfigError("topics and topics.regex are mutually exclusive options, but both are set.")

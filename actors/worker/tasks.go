@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -26,6 +25,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/connectconfig"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -34,8 +34,9 @@ import (
 // config provider can change between two.
 func (w *Worker) taskProps(id connectors.TaskID, want WantedTask, throttle *flow.Throttle,
 	permit *lease.Permit, reload *reloader) *actor.Props {
+	settings := commonconfig.Parse(want.Connector)
 	info := &TaskInfo{ID: id, Created: time.Now(), Metrics: &stats.Metrics{}, History: &stats.History{}, Config: want.Connector, TaskClass: want.Config["task.class"],
-		Tap: &pipeline.Tap{Text: strings.EqualFold(strings.TrimSpace(want.Connector[TapPreviewSetting]), "text"), Hide: w.Hide}}
+		Tap: &pipeline.Tap{Text: settings.TapText, Hide: w.Hide}}
 	log := w.Log.With("connector", id.Connector, "task", id.Task)
 	common := task.Common{ID: id, Log: log, Policy: w.Policy, Listener: w.Listener, Metrics: info.Metrics,
 		History: info.History, Tap: info.Tap, Lease: permit, Done: w.Done, Grace: w.Grace,
@@ -64,7 +65,7 @@ func (w *Worker) taskProps(id connectors.TaskID, want WantedTask, throttle *flow
 		return sink.Props(sink.Spec{Common: common, Build: b.sink, Positions: w.placesOf(id.Connector, want.Connector).sink},
 			want.Paused)
 	}
-	own := OwnOffsets(want.Connector)
+	own := settings.OffsetsTopic
 	offsets := w.Offsets(id.Connector, want.Epoch, own)
 	return source.Props(source.Spec{Common: common, Offsets: offsets, Signals: &info.signals,
 		Positions:    w.placesOf(id.Connector, want.Connector).source,
@@ -86,12 +87,12 @@ type builder struct {
 
 // parts is what source and sink tasks have in common.
 type parts struct {
-	config     map[string]string // of the connector, resolved
+	config     map[string]string     // of the connector, resolved
+	settings   commonconfig.Settings // parsed from config
 	taskConfig map[string]string
 	chain      *pipeline.Chain
 	converters *pipeline.Converters
 	errors     *pipeline.Errors
-	logging    bool
 	stages     []*connectors.Stage // to close
 }
 
@@ -121,15 +122,16 @@ func (b *builder) shared(ctx context.Context) (_ *parts, err error) {
 	if len(doubled) > 0 {
 		b.common.Log.Warn("lists of this connector have blank or repeated elements, which are left out; a new configuration must not have them", "settings", doubled)
 	}
-	p := &parts{config: config, taskConfig: taskConfig}
+	p := &parts{config: config, settings: commonconfig.Parse(config), taskConfig: taskConfig}
 	defer func() {
 		if err != nil {
 			b.giveUp(p)
 		}
 	}()
-	if p.errors, p.logging, err = b.errorHandling(config); err != nil {
+	if err := commonconfig.Check(config, commonconfig.RetryTimeout, commonconfig.RetryDelayMax); err != nil {
 		return nil, err
 	}
+	p.errors = b.errorHandling(p.settings.Errors)
 	names := &PartNames{Connector: PluginName{b.plugin.Class, b.plugin.Version}, Transforms: map[string]PluginName{}, Predicates: map[string]PluginName{}}
 	steps, err := buildSteps(b.w.Registry, config, names, b.common.Log)
 	if err != nil {
@@ -177,40 +179,15 @@ func configurationError(what string, err error) error {
 	return &connectors.Error{JavaClass: connectors.ConfigException, Class: connectors.Configuration, Msg: what, Cause: err}
 }
 
-// errorHandling reads the errors.* settings.
-func (b *builder) errorHandling(config map[string]string) (*pipeline.Errors, bool, error) {
-	e := &pipeline.Errors{Counters: &b.info.Metrics.Counters, RetryDelayMax: time.Minute,
-		Heard: b.info.History.RecordFailed}
-	for key, set := range map[string]func(time.Duration){
-		"errors.retry.timeout":      func(d time.Duration) { e.RetryTimeout = d },
-		"errors.retry.delay.max.ms": func(d time.Duration) { e.RetryDelayMax = d },
-	} {
-		if v := strings.TrimSpace(config[key]); v != "" {
-			ms, err := strconv.ParseInt(v, 10, 64)
-			if err != nil {
-				return nil, false, connectors.ConfigError("Invalid value %s for configuration %s: Not a number of type LONG", v, key)
-			}
-			set(time.Duration(ms) * time.Millisecond)
-		}
-	}
-	e.TolerateAll = config["errors.tolerance"] == "all"
-	logging := strings.EqualFold(config["errors.log.enable"], "true")
-	if logging {
+// errorHandling applies the errors.* settings.
+func (b *builder) errorHandling(s commonconfig.Errors) *pipeline.Errors {
+	e := &pipeline.Errors{Counters: &b.info.Metrics.Counters, Heard: b.info.History.RecordFailed,
+		RetryTimeout: s.RetryTimeout, RetryDelayMax: s.RetryDelayMax, TolerateAll: s.TolerateAll}
+	if s.Log {
 		e.Reporters = append(e.Reporters, &pipeline.LogReporter{Log: b.common.Log, Task: b.id, Counters: e.Counters,
-			Messages: strings.EqualFold(config["errors.log.include.messages"], "true")})
+			Messages: s.LogMessages})
 	}
-	return e, logging, nil
-}
-
-// list splits a LIST setting.
-func list(v string) []string {
-	var out []string
-	for part := range strings.SplitSeq(v, ",") {
-		if part = strings.TrimSpace(part); part != "" && !slices.Contains(out, part) {
-			out = append(out, part)
-		}
-	}
-	return out
+	return e
 }
 
 // withPrefix returns the settings under a prefix, without it.
@@ -226,8 +203,9 @@ func withPrefix(config map[string]string, prefix string) map[string]string {
 
 // buildSteps makes the transform chain.
 func buildSteps(reg *connectors.Registry, config map[string]string, names *PartNames, log *slog.Logger) ([]pipeline.Step, error) {
+	settings := commonconfig.Parse(config)
 	predicates := make(map[string]connectors.Predicate)
-	for _, alias := range list(config["predicates"]) {
+	for _, alias := range settings.Predicates {
 		choice := connectors.PartChoice(config, "predicates."+alias+".type", connectors.PredicateKind)
 		opts := choice.Config
 		p, ok := reg.Choose(choice)
@@ -242,7 +220,7 @@ func buildSteps(reg *connectors.Registry, config map[string]string, names *PartN
 		names.Predicates[alias] = PluginName{p.Class, p.Version}
 	}
 	var steps []pipeline.Step
-	for _, alias := range list(config["transforms"]) {
+	for _, alias := range settings.Transforms {
 		choice := connectors.PartChoice(config, "transforms."+alias+".type", connectors.TransformationKind)
 		opts := choice.Config
 		p, ok := reg.Choose(choice)
@@ -413,7 +391,7 @@ func (b *builder) source(ctx context.Context) (_ *source.Parts, err error) {
 	}
 	out := &source.Parts{DLQ: dlq, Interval: interval, PluginEnds: pluginEnds, Topics: b.protect(topics),
 		Task: b.plugin.NewSourceTask(), TaskClass: b.info.TaskClass, Config: p.taskConfig, Chain: p.chain,
-		Converters: p.converters, Errors: p.errors, Client: producer.Client, Line: producer.Line, MaxRecord: producer.MaxRecord, MaxBlock: producer.MaxBlock, Delivery: producer.Delivery, Plugins: producer.Plugins, Originals: p.logging || dlq != nil, Release: p.close}
+		Converters: p.converters, Errors: p.errors, Client: producer.Client, Line: producer.Line, MaxRecord: producer.MaxRecord, MaxBlock: producer.MaxBlock, Delivery: producer.Delivery, Plugins: producer.Plugins, Originals: p.settings.Errors.Log || dlq != nil, Release: p.close}
 	if b.plugin.Yields != nil { // other built-in tasks do not wait for the search of plugin.path
 		out.JarVersion = b.w.Registry.InstalledVersion(ctx, b.plugin.Class)
 	}
@@ -476,12 +454,12 @@ func (b *builder) sink(ctx context.Context) (_ *sink.Parts, err error) {
 			b.giveUp(p)
 		}
 	}()
-	if err := b.checkSubscription(p.config); err != nil {
+	if err := b.checkSubscription(p.settings); err != nil {
 		return nil, err
 	}
 	clientID := "connector-consumer-" + b.id.String()
 	props := kafkaprops.ConsumerProps(b.w.Props, p.config, b.id.Connector, clientID)
-	consumerDefaults(props, p.config)
+	consumerDefaults(props, p.settings.TasksMax)
 	// A successor takes over at once through the static id.
 	if b.w.StaticMembers && props["group.instance.id"] == "" && !serverSide(props) {
 		props["group.instance.id"] = b.w.Group + "-" + b.id.String()
@@ -495,13 +473,13 @@ func (b *builder) sink(ctx context.Context) (_ *sink.Parts, err error) {
 		return nil, configurationError("configuring the consumer", err)
 	}
 	res.Report.Log(ctx, b.common.Log)
-	what, watch, err := subscription(p.config, res.Settings.ExcludeInternalTopics, b.common.Log)
+	what, watch, err := subscription(p.settings, res.Settings.ExcludeInternalTopics, b.common.Log)
 	if err != nil {
 		return nil, err
 	}
 	out := &sink.Parts{Task: b.plugin.NewSinkTask(), TaskClass: b.info.TaskClass, Config: p.taskConfig, Chain: p.chain,
-		Converters: p.converters, Release: p.close, Pattern: strings.TrimSpace(p.config["topics.regex"]),
-		Errors: p.errors, Topics: list(p.config["topics"]), Contact: res.Contact, Watch: watch, MaxPoll: res.Settings.MaxPollRecords,
+		Converters: p.converters, Release: p.close, Pattern: p.settings.TopicsRegex,
+		Errors: p.errors, Topics: p.settings.Topics, Contact: res.Contact, Watch: watch, MaxPoll: res.Settings.MaxPollRecords,
 		MaxPollInterval: res.Settings.MaxPollInterval, NoReset: res.Settings.NoReset, Group: res.Settings.GroupID, Instance: res.Settings.GroupInstanceID}
 	if out.Plugins, err = b.consumerPlugins(ctx, p, props, res.Settings); err != nil {
 		return nil, err
@@ -519,13 +497,13 @@ func (b *builder) sink(ctx context.Context) (_ *sink.Parts, err error) {
 		}
 		return client, nil
 	}
-	if topic := strings.TrimSpace(p.config["errors.deadletterqueue.topic.name"]); topic != "" {
-		if out.DLQ, err = b.deadLetters(ctx, p, topic); err != nil {
+	if p.settings.DeadLetters.Topic != "" {
+		if out.DLQ, err = b.deadLetters(ctx, p, p.settings.DeadLetters); err != nil {
 			return nil, err
 		}
 		p.errors.Reporters = append([]pipeline.Reporter{out.DLQ}, p.errors.Reporters...)
 	}
-	if out.DLQ != nil || p.logging {
+	if out.DLQ != nil || p.settings.Errors.Log {
 		names := &PartNames{Transforms: map[string]PluginName{}, Predicates: map[string]PluginName{}}
 		if out.Errant, err = b.converters(ctx, p, names); err == nil {
 			err = b.host(ctx, p, nil, out.Errant, names)
@@ -540,19 +518,12 @@ func (b *builder) sink(ctx context.Context) (_ *sink.Parts, err error) {
 	return out, nil
 }
 
-func (b *builder) deadLetters(ctx context.Context, p *parts, topic string) (*deadletter.Writer, error) {
-	rf := int16(3)
-	if v := strings.TrimSpace(p.config["errors.deadletterqueue.topic.replication.factor"]); v != "" {
-		n, err := strconv.ParseInt(v, 10, 16)
-		if err != nil {
-			return nil, connectors.ConfigError("Invalid value %s for configuration errors.deadletterqueue.topic.replication.factor: Not a number of type SHORT", v)
-		}
-		rf = int16(n)
-	}
-	keepTimestamps, err := keepsTimestamps(p.config)
+func (b *builder) deadLetters(ctx context.Context, p *parts, s commonconfig.DeadLetters) (*deadletter.Writer, error) {
+	err := commonconfig.Check(p.config, commonconfig.DeadLetterReplicas, commonconfig.DeadLetterTimestamp)
 	if err != nil {
 		return nil, err
 	}
+	topic, rf := s.Topic, s.Replicas
 	if err := b.w.createTopic(ctx, p.config, "connector-dlq-adminclient-", topic, 1, rf, nil); err != nil {
 		return nil, deadLetterTopicError(err, topic, rf)
 	}
@@ -569,19 +540,6 @@ func (b *builder) deadLetters(ctx context.Context, p *parts, topic string) (*dea
 	}
 	return &deadletter.Writer{Hide: b.w.Hide, Client: producer.Client, Line: producer.Line, MaxRecord: producer.MaxRecord,
 		MaxBlock: producer.MaxBlock, Delivery: producer.Delivery, Plugins: producer.Plugins, Topic: topic,
-		Context: strings.EqualFold(p.config["errors.deadletterqueue.context.headers.enable"], "true"),
-		Task:    b.id, Log: b.common.Log, Counters: &b.info.Metrics.Counters, KeepTimestamps: keepTimestamps}, nil
-}
-
-// keepsTimestamps reports whether a connector's dead letters keep the timestamps of old records.
-func keepsTimestamps(config map[string]string) (bool, error) {
-	const key = DeadLetterTimestamp
-	switch strings.ToLower(strings.TrimSpace(config[key])) {
-	case "", "auto":
-		return false, nil
-	case "record":
-		return true, nil
-	}
-	return false, connectors.ConfigError("Invalid value %s for configuration %s: String must be one of: auto, record",
-		config[key], key)
+		Context: s.ContextHeaders,
+		Task:    b.id, Log: b.common.Log, Counters: &b.info.Metrics.Counters, KeepTimestamps: s.KeepTimestamps}, nil
 }

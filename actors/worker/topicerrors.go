@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // deadLetterTopicError returns the error for a dead letter queue that cannot be created.
@@ -15,12 +16,13 @@ func deadLetterTopicError(err error, topic string, replicas int16) error {
 	err = connectors.Errorf("Could not initialize dead letter queue with topic=%s: %w", topic, err)
 	switch {
 	case errors.Is(err, kerr.InvalidReplicationFactor):
-		return replicationError(err, advice.DeadLetterQueue, deadLetterReplicas, replicas)
+		return replicationError(err, advice.DeadLetterQueue, commonconfig.DeadLetterReplicas, replicas)
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
 		return advice.With(err, advice.DeadLetterQueue, advice.Restart(
 			"Create the topic "+topic+" or allow the connector's Kafka user to create it, then restart the task."))
 	case errors.Is(err, kerr.InvalidTopicException):
-		return advice.With(err, advice.DeadLetterQueue, advice.Edit("Correct "+DeadLetterTopic+".", DeadLetterTopic))
+		return advice.With(err, advice.DeadLetterQueue,
+			advice.Edit("Correct "+commonconfig.DeadLetterTopic+".", commonconfig.DeadLetterTopic))
 	}
 	return err
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/troupeio/troupe/codec/javaregex"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -56,7 +57,7 @@ func parseTopicGroups(enabled bool, config map[string]string) ([]topicGroup, err
 		return nil, err
 	}
 	var groups []topicGroup
-	for _, name := range list(config["topic.creation.groups"]) {
+	for _, name := range commonconfig.Parse(config).TopicCreationGroups {
 		if name == "default" {
 			continue
 		}
@@ -106,7 +107,7 @@ func parseTopicGroup(config map[string]string, name string, def *topicGroup) (*t
 		g.partitions = int32(n)
 	}
 	for key, dst := range map[string]**javaregex.Pattern{"include": &g.include, "exclude": &g.exclude} {
-		patterns := list(config[prefix+key])
+		patterns := commonconfig.List(config[prefix+key])
 		if len(patterns) == 0 || name == "default" {
 			continue
 		}

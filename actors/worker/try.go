@@ -7,6 +7,7 @@ import (
 	"github.com/troupeio/troupe/actors/stats"
 	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -41,7 +42,7 @@ func Try(ctx context.Context, c Config, name string, config map[string]string) e
 func ClientProps(worker, config map[string]string, kind connectors.Kind) map[kafkaprops.Kind]map[string]string {
 	const clientID = "doctor"
 	out := make(map[kafkaprops.Kind]map[string]string)
-	if kind == connectors.SourceKind || config[DeadLetterTopic] != "" {
+	if kind == connectors.SourceKind || commonconfig.Parse(config).DeadLetters.Topic != "" {
 		out[kafkaprops.Producer] = kafkaprops.ProducerProps(worker, config, clientID)
 	}
 	if kind == connectors.SinkKind {

@@ -3,7 +3,6 @@ package coordinator
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/cluster/group"
 	"github.com/troupeio/troupe/cluster/store"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // This file has the methods that the herder calls while it serves a request.
@@ -135,11 +135,7 @@ func (c *Coordinator) EvictSinkTasks(ctx context.Context, name string, config ma
 	if c.o.Log.HasTasks(name) {
 		return false, nil
 	}
-	tasks, err := strconv.Atoi(config["tasks.max"])
-	if err != nil {
-		tasks = 1
-	}
-	for i := range tasks {
+	for i := range commonconfig.Parse(config).TasksMax {
 		if err := c.decider.evictTask(ctx, cluster.Unit{Connector: name, Task: i}, config); err != nil {
 			return false, err
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/cluster/assign"
 	"github.com/troupeio/troupe/cluster/group"
 	"github.com/troupeio/troupe/cluster/placement"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // A connector or task can take down the process that runs it, and then the next one.
@@ -285,8 +286,8 @@ func repeatedNode(e assign.Entry) string {
 // trialNodes returns the nodes that may run a unit on trial, the least loaded first. Nodes with a limit are left to
 // the placement.
 func (r *round) trialNodes(u assign.Unit) (nodes []string) {
-	config := r.in.Configs.Config(u.Connector)
-	require, avoid, err := placement.ParseRules(config["placement.require"], config["placement.avoid"])
+	rules := commonconfig.Parse(r.in.Configs.Config(u.Connector)).Placement
+	require, avoid, err := placement.ParseRules(rules.Require, rules.Avoid)
 	if err != nil {
 		return nil
 	}

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/troupeio/troupe/cluster/assign"
 	"github.com/troupeio/troupe/cluster/group"
 	"github.com/troupeio/troupe/cluster/placement"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // round is the working state of one call of [Round].
@@ -234,14 +233,13 @@ func (r *round) place() {
 func (r *round) wanted() []placement.Connector {
 	var out []placement.Connector
 	for _, name := range r.in.Configs.Connectors() {
-		config := r.in.Configs.Config(name)
-		pc := placement.Connector{Name: name, Instance: true}
+		rules := commonconfig.Parse(r.in.Configs.Config(name)).Placement
+		pc := placement.Connector{Name: name, Instance: true, Weight: rules.Weight}
 		if target, ok := r.in.Configs.TargetState(name); !ok || target != connectors.Stopped {
 			pc.Tasks = r.in.Configs.TaskCount(name)
 		}
-		pc.Weight, _ = strconv.ParseFloat(strings.TrimSpace(config["placement.weight"]), 64)
 		// Rules that cannot be read are reported when the connector is validated.
-		pc.Require, pc.Avoid, _ = placement.ParseRules(config["placement.require"], config["placement.avoid"])
+		pc.Require, pc.Avoid, _ = placement.ParseRules(rules.Require, rules.Avoid)
 		pc.Require = append(pc.Require, r.jars.needed(name)...)
 		out = append(out, pc)
 	}

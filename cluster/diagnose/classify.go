@@ -85,14 +85,14 @@ func (f *Facts) recordStage(stage, class, text string) string {
 		return stageConnector
 	}
 	var candidates []string
-	for _, alias := range f.list("transforms") {
+	for _, alias := range f.common().Transforms {
 		configured := f.setting("transforms." + alias + ".type")
 		if configured == class || strings.HasSuffix(class, "."+configured) {
 			candidates = append(candidates, "transforms."+alias)
 		}
 	}
-	if len(candidates) == 0 && len(f.list("transforms")) == 1 {
-		return "transforms." + f.list("transforms")[0]
+	if len(candidates) == 0 && len(f.common().Transforms) == 1 {
+		return "transforms." + f.common().Transforms[0]
 	}
 	if len(candidates) == 1 {
 		return candidates[0]
@@ -102,7 +102,7 @@ func (f *Facts) recordStage(stage, class, text string) string {
 
 // namedTransform returns the transform that a text names, or "".
 func (f *Facts) namedTransform(text string) string {
-	for _, alias := range f.list("transforms") {
+	for _, alias := range f.common().Transforms {
 		if mentions(text, "transforms."+alias) || strings.Contains(text, "transforms."+alias+".") {
 			return "transforms." + alias
 		}

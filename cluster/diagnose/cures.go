@@ -205,7 +205,8 @@ func (f *Facts) ofFailure(health string, failure cluster.FailureReport) *cluster
 // keepRecords returns the cure that moves failing records to a dead letter queue, unless the connector does so
 // already. It never advises errors.tolerance=all alone, which loses records.
 func (f *Facts) keepRecords() []advice.Cure {
-	tolerant, topic := f.setting("errors.tolerance") == "all", f.setting(queueTopic)
+	common := f.common()
+	tolerant, topic := common.Errors.TolerateAll, common.DeadLetters.Topic
 	const lead = "Keep failing records in a dead letter queue, from which they can be replayed: set "
 	switch {
 	case tolerant && topic != "":
@@ -242,9 +243,9 @@ func (f *Facts) queueName() string {
 }
 
 func (f *Facts) consumes(topic string) bool {
-	if regex := f.setting("topics.regex"); regex != "" {
+	if regex := f.common().TopicsRegex; regex != "" {
 		pattern, err := javaregex.Compile(regex)
 		return err != nil || pattern.MatchString(topic)
 	}
-	return slices.Contains(f.list("topics"), topic)
+	return slices.Contains(f.common().Topics, topic)
 }

@@ -61,7 +61,7 @@ func (f *Facts) skipping() *cluster.Reason {
 		r = f.ofFailure(cluster.HealthSkipping, *last)
 		r.What = counted(max(sum.skipped, int64(last.Count)), "record was", "records were") + " skipped: " + r.What
 		switch {
-		case f.setting(queueTopic) == "":
+		case f.common().DeadLetters.Topic == "":
 			r.Next = "errors.tolerance=all skips such records, and no dead letter queue keeps them."
 		case sum.unqueued > 0:
 			r.Next = counted(sum.unqueued, "record", "records") + " could not be written to the dead letter queue."
@@ -90,7 +90,7 @@ func (f *Facts) filtering() *cluster.Reason {
 		return nil
 	}
 	var droppers, settings []string
-	for _, alias := range f.list("transforms") {
+	for _, alias := range f.common().Transforms {
 		if len(sum.droppers) == 0 || slices.Contains(sum.droppers, alias) {
 			droppers = append(droppers, "transforms."+alias)
 			settings = append(settings, f.transformSettings("transforms."+alias)...)

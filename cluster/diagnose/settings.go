@@ -4,12 +4,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // Settings of the dead letter queue.
 const (
-	queueTopic    = "errors.deadletterqueue.topic.name"
-	queueReplicas = "errors.deadletterqueue.topic.replication.factor"
+	queueTopic    = commonconfig.DeadLetterTopic
+	queueReplicas = commonconfig.DeadLetterReplicas
 )
 
 // timeZone is the setting that a JDBC source names when rows lie in the future. It is usually not set yet.
@@ -25,10 +27,8 @@ var (
 
 func (f *Facts) setting(key string) string { return strings.TrimSpace(f.Config[key]) }
 
-// list returns the elements of a list setting.
-func (f *Facts) list(key string) []string {
-	return strings.FieldsFunc(f.Config[key], func(r rune) bool { return r == ',' || r == ' ' })
-}
+// common returns the settings that every connector has.
+func (f *Facts) common() commonconfig.Settings { return commonconfig.Parse(f.Config) }
 
 // settingsWhere returns the sorted names of the settings that match.
 func (f *Facts) settingsWhere(match func(key, value string) bool) []string {

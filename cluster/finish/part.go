@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/store"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // States, as the status of a connector has them.
@@ -132,6 +133,6 @@ func fed(p *part, sinks []*part) bool {
 }
 
 func (p *part) readsLettersOf(other *part) bool {
-	topic := strings.TrimSpace(other.config["errors.deadletterqueue.topic.name"])
+	topic := commonconfig.Parse(other.config).DeadLetters.Topic
 	return topic != "" && worker.Reads(p.config, topic)
 }

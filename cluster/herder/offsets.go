@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/troupeio/troupe/actors/worker"
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/store"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // SinkGroups reads and changes the committed offsets of sinks' consumer groups,
@@ -83,7 +83,7 @@ func SinkOffset(o store.GroupOffset) cluster.Offset {
 
 // SourceOffsets returns the store of the offsets of a source connector. config is resolved.
 func (h *Herder) SourceOffsets(name string, config map[string]string) store.Offsets {
-	return store.OffsetsOf(h.o.Offsets, name, worker.OwnOffsets(config))
+	return store.OffsetsOf(h.o.Offsets, name, commonconfig.Parse(config).OffsetsTopic)
 }
 
 // offsetEditor alters and resets the offsets of stopped connectors.
@@ -192,7 +192,7 @@ func (ed *offsetEditor) alterSource(ctx context.Context, name string, p *connect
 	if len(offsets) == 0 {
 		return all, nil
 	}
-	to := store.OffsetsOf(ed.o.Offsets, name, worker.OwnOffsets(config))
+	to := store.OffsetsOf(ed.o.Offsets, name, commonconfig.Parse(config).OffsetsTopic)
 	return all, ed.o.Cluster.PutOffsets(ctx, name, to, offsets)
 }
 

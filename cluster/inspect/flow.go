@@ -9,6 +9,7 @@ import (
 	"github.com/troupeio/troupe/actors/worker"
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // Flow implements [cluster.Charts].
@@ -88,7 +89,7 @@ func (m *flowMember) isSink() bool { return m.kind == string(connectors.SinkKind
 func (m *flowMember) node() cluster.FlowConnector {
 	out := cluster.FlowConnector{Name: m.name, Type: m.kind, Class: m.config["connector.class"], Lag: m.lag}
 	if m.isSink() {
-		out.Pattern = strings.TrimSpace(m.config["topics.regex"])
+		out.Pattern = commonconfig.Parse(m.config).TopicsRegex
 	}
 	if m.complete {
 		out.Rate = new(0.0)
@@ -100,8 +101,9 @@ func (m *flowMember) node() cluster.FlowConnector {
 }
 
 func (m *flowMember) edges(node cluster.FlowConnector) []cluster.FlowEdge {
+	settings := commonconfig.Parse(m.config)
 	kind, topics := cluster.EdgeWrites, m.written()
-	if m.isSink() || m.kind != string(connectors.SourceKind) && m.config["topics"] != "" {
+	if m.isSink() || m.kind != string(connectors.SourceKind) && len(settings.Topics) > 0 {
 		kind, topics = cluster.EdgeReads, m.read()
 	}
 	var out []cluster.FlowEdge
@@ -119,7 +121,7 @@ func (m *flowMember) edges(node cluster.FlowConnector) []cluster.FlowEdge {
 		}
 		out = append(out, e)
 	}
-	for _, topic := range literalTopics(m.config[worker.DeadLetterTopic]) {
+	for _, topic := range literalTopics(settings.DeadLetters.Topic) {
 		skipped := slices.ContainsFunc(m.reports, func(r cluster.TaskReport) bool { return r.Skipped > 0 })
 		out = append(out,
 			cluster.FlowEdge{Connector: m.name, Topic: topic, Kind: cluster.EdgeDeadLetters, Active: skipped})
@@ -170,8 +172,8 @@ func (m *flowMember) lagIn(topic string) (sum *int64) {
 
 // literalTopics returns the topics of a list, without references to config providers and other placeholders.
 func literalTopics(list string) (out []string) {
-	for topic := range strings.SplitSeq(list, ",") {
-		if topic = strings.TrimSpace(topic); topic != "" && !strings.Contains(topic, "${") {
+	for _, topic := range commonconfig.List(list) {
+		if !strings.Contains(topic, "${") {
 			out = append(out, topic)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/troupeio/troupe/actors/deadletter"
 	"github.com/troupeio/troupe/actors/pipeline"
-	"github.com/troupeio/troupe/actors/worker"
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/diagnose"
 	"github.com/troupeio/troupe/cluster/store"
@@ -43,8 +42,8 @@ func (c letterCount) outdated(config int64, lastSkip time.Time) bool {
 
 // countLetters starts a count of a connector's dead-letter records if one is due; see [survey.refresh].
 func (in *Inspector) countLetters(s *store.Snapshot, name string, reports []cluster.TaskReport) <-chan struct{} {
-	queue, config := s.Config(name)[worker.DeadLetterTopic], s.ConfigOffset(name)
-	if strings.TrimSpace(queue) == "" {
+	queue, config := queueOf(s.Config(name)), s.ConfigOffset(name)
+	if queue == "" {
 		return nil
 	}
 	var lastSkip time.Time
@@ -111,7 +110,7 @@ func (in *Inspector) readQueue(ctx context.Context, name string, c *letterCount)
 // countedLetters returns the last count of a connector's present queue, or nil.
 func (in *Inspector) countedLetters(s *store.Snapshot, name string) *diagnose.DeadLetters {
 	c, _, ok := in.letterCounts.get(name)
-	if !ok || c.queue != s.Config(name)[worker.DeadLetterTopic] {
+	if !ok || c.queue != queueOf(s.Config(name)) {
 		return nil
 	}
 	return &c.DeadLetters

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/actors/deadletter"
-	"github.com/troupeio/troupe/actors/worker"
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/preview"
 )
 
@@ -41,10 +41,9 @@ func (in *Inspector) Letters(ctx context.Context, name string, q cluster.LetterQ
 		return cluster.Letters{}, cluster.Errorf(500, "Failed to read the dead letters of connector %s: %v", name,
 			in.o.Plugins.HideSecrets(err))
 	}
-	out := cluster.Letters{Name: name, Topic: strings.TrimSpace(config[worker.DeadLetterTopic]),
-		Letters: []cluster.Letter{}}
+	out := cluster.Letters{Name: name, Topic: queueOf(config), Letters: []cluster.Letter{}}
 	printer := preview.Printer{Hide: in.o.Plugins.Resolver.Hide,
-		Text: strings.EqualFold(strings.TrimSpace(config[cluster.LetterPreviewSetting]), "text")}
+		Text: commonconfig.Parse(config).DeadLetters.PreviewText}
 	previews := in.o.Local.Previews(config)
 	ctx, cancel := context.WithTimeout(ctx, preview.RegistryTimeout)
 	defer cancel()
@@ -73,8 +72,9 @@ func (in *Inspector) queueOf(ctx context.Context, name string) (map[string]strin
 	if err != nil {
 		return nil, in.o.Plugins.HideSecrets(err)
 	}
-	if strings.TrimSpace(config[worker.DeadLetterTopic]) == "" {
-		return nil, cluster.Errorf(400, "Connector %s has no dead letter queue: %s is not set", name, worker.DeadLetterTopic)
+	if queueOf(config) == "" {
+		return nil, cluster.Errorf(400, "Connector %s has no dead letter queue: %s is not set", name,
+			commonconfig.DeadLetterTopic)
 	}
 	return config, nil
 }
@@ -174,3 +174,6 @@ func (in *Inspector) keepReplayed(ctx context.Context, name string, r replayed, 
 	}
 	return in.o.Offsets.Put(ctx, cluster.LetterOwner(name), out)
 }
+
+// queueOf returns the topic of a connector's dead letter queue, or "".
+func queueOf(config map[string]string) string { return commonconfig.Parse(config).DeadLetters.Topic }

@@ -127,7 +127,7 @@ func (in *Inspector) Replay(ctx context.Context, name string, req cluster.Replay
 func (in *Inspector) sharesQueue(name string, config map[string]string) bool {
 	s := in.o.Configs.Snapshot()
 	return slices.ContainsFunc(s.Connectors(), func(other string) bool {
-		return other != name && strings.TrimSpace(s.Config(other)[worker.DeadLetterTopic]) == strings.TrimSpace(config[worker.DeadLetterTopic])
+		return other != name && queueOf(s.Config(other)) == queueOf(config)
 	})
 }
 

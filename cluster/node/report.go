@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // local implements [inspect.Local] on this node's worker.
@@ -72,7 +73,7 @@ func (h local) report(t *worker.TaskInfo, now time.Time) cluster.TaskReport {
 		r.Partitions = int(m.Partitions.Load())
 		r.LagRecords, r.LagSeconds = m.Lag.Total()
 		r.EmptyTopics = m.Lag.Empty()
-		if topics := t.Config["topics"]; strings.TrimSpace(topics) == "" || strings.ContainsAny(topics, ",$") {
+		if topics := commonconfig.Parse(t.Config).Topics; len(topics) != 1 || strings.Contains(topics[0], "$") {
 			r.TopicLags = m.Lag.ByTopic()
 		}
 	case connectors.SourceKind:

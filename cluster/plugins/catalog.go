@@ -18,6 +18,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/configprovider"
 	"github.com/troupeio/troupe/connectors/connectconfig"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -320,7 +321,7 @@ func (p *Catalog) validate(ctx context.Context, config map[string]*string, order
 func (p *Catalog) checkInterval(infos *configdef.Infos, config map[string]string, hide func(string) string) {
 	err := worker.CheckInterval(p.Props, config, p.FlushInterval)
 	for _, c := range infos.Configs {
-		if v := c.Value; err != nil && v.Name == worker.IntervalSetting {
+		if v := c.Value; err != nil && v.Name == commonconfig.BoundaryInterval {
 			v.Errors = append(v.Errors, hide(err.Error()))
 			infos.ErrorCount++
 		}

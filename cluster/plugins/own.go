@@ -4,37 +4,36 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/troupeio/troupe/actors/worker"
-	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/placement"
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // ownErrors checks the settings that Kafka Connect does not have and no definition declares.
 func ownErrors(config map[string]string) map[string]error {
 	out := make(map[string]error)
 	for name, allowed := range map[string][2]string{
-		connectors.PreferSetting:     {"jar", "native"},
-		cluster.LetterPreviewSetting: {"form", "text"},
-		worker.TapPreviewSetting:     {"form", "text"},
-		worker.DeadLetterTimestamp:   {"auto", "record"},
+		connectors.PreferSetting:         {"jar", "native"},
+		commonconfig.DeadLetterPreview:   {"form", "text"},
+		commonconfig.TapPreview:          {"form", "text"},
+		commonconfig.DeadLetterTimestamp: {"auto", "record"},
 	} {
 		if v := strings.TrimSpace(config[name]); v != "" && !slices.Contains(allowed[:], strings.ToLower(v)) {
 			out[name] = fmt.Errorf("Invalid value %s for configuration %s: it can be %s or %s", v, name, allowed[0],
 				allowed[1])
 		}
 	}
-	if _, _, err := placement.ParseRules(config["placement.require"], ""); err != nil {
+	rules := commonconfig.Parse(config).Placement
+	if _, _, err := placement.ParseRules(rules.Require, ""); err != nil {
 		out["placement.require"] = err
-	} else if _, _, err := placement.ParseRules(config["placement.require"], config["placement.avoid"]); err != nil {
+	} else if _, _, err := placement.ParseRules(rules.Require, rules.Avoid); err != nil {
 		out["placement.avoid"] = err
 	}
 	if w, ok := config["placement.weight"]; ok {
-		if n, err := strconv.ParseFloat(strings.TrimSpace(w), 64); err != nil || n <= 0 {
+		if rules.Weight <= 0 {
 			out["placement.weight"] = fmt.Errorf(
 				"Invalid value %s for configuration placement.weight: it must be a number above 0", w)
 		}

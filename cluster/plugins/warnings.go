@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/connectconfig"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/contract"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
@@ -106,7 +107,7 @@ func (p *Catalog) pluginWarnings(config map[string]string, add func(setting, mes
 			}
 		}
 	}
-	for _, alias := range connectconfig.TopicsList(config["transforms"]) {
+	for _, alias := range commonconfig.Parse(config).Transforms {
 		prefix := "transforms." + alias + "."
 		choice := connectors.PartChoice(config, prefix+"type", connectors.TransformationKind)
 		pl, ok := p.Registry.Choose(choice)

@@ -24,6 +24,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/configprovider"
 	"github.com/troupeio/troupe/connectors/connectconfig"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/family"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
@@ -106,7 +107,7 @@ func (d *doctor) examineConnector(ctx context.Context, c *connectorReport, catal
 	plugin, known := d.Registry.Choose(connectors.ConnectorChoice(config))
 	if known {
 		c.Kind, c.Class = string(plugin.Kind), plugin.Class
-	} else if config["topics"] != "" || config["topics.regex"] != "" {
+	} else if s := commonconfig.Parse(config); len(s.Topics) > 0 || s.TopicsRegex != "" {
 		c.Kind = string(connectors.SinkKind)
 	}
 	d.examinePlugins(c, config, plugin)
@@ -200,10 +201,8 @@ func (d *doctor) examinePlugins(c *connectorReport, config map[string]string, co
 		list, what string
 		kind       connectors.Kind
 	}{{"transforms", "transformation", connectors.TransformationKind}, {"predicates", "predicate", connectors.PredicateKind}} {
-		for alias := range strings.SplitSeq(config[part.list], ",") {
-			if alias = strings.TrimSpace(alias); alias != "" {
-				use(part.list+"."+alias+".type", part.what, part.kind)
-			}
+		for _, alias := range commonconfig.List(config[part.list]) {
+			use(part.list+"."+alias+".type", part.what, part.kind)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/javaregex"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/contract"
 )
 
@@ -40,9 +41,9 @@ func (r *Request) plain(key string) string {
 }
 
 func (r *Request) checkTopics(fail func(message string, keys ...string)) {
-	topics, regex := r.plain("topics"), r.plain("topics.regex")
-	dlq := strings.TrimSpace(r.plain("errors.deadletterqueue.topic.name"))
-	hasTopics, hasRegex := strings.TrimSpace(topics) != "", strings.TrimSpace(regex) != ""
+	s := commonconfig.Parse(configdef.WithoutNulls(r.Config))
+	dlq := s.DeadLetters.Topic
+	hasTopics, hasRegex := strings.TrimSpace(r.plain("topics")) != "", s.TopicsRegex != ""
 	if hasTopics && hasRegex {
 		fail("topics and topics.regex are mutually exclusive options, but both are set.", "topics", "topics.regex")
 	}
@@ -52,13 +53,13 @@ func (r *Request) checkTopics(fail func(message string, keys ...string)) {
 	if dlq == "" {
 		return
 	}
-	if list := TopicsList(topics); hasTopics && slices.Contains(list, dlq) {
-		fail(fmt.Sprintf("The DLQ topic '%s' may not be included in the list of topics ('topics=[%s]') consumed by the connector", dlq, strings.Join(list, ", ")), "topics")
+	if slices.Contains(s.Topics, dlq) {
+		fail(fmt.Sprintf("The DLQ topic '%s' may not be included in the list of topics ('topics=[%s]') consumed by the connector", dlq, strings.Join(s.Topics, ", ")), "topics")
 	}
 	if hasRegex {
 		// A pattern that cannot be compiled has its own message already.
-		if p, err := javaregex.Compile(regex); err == nil && p.MatchString(dlq) {
-			fail(fmt.Sprintf("The DLQ topic '%s' may not be matched by the regex for the topics ('topics.regex=%s') consumed by the connector", dlq, regex), "topics.regex")
+		if p, err := javaregex.Compile(s.TopicsRegex); err == nil && p.MatchString(dlq) {
+			fail(fmt.Sprintf("The DLQ topic '%s' may not be matched by the regex for the topics ('topics.regex=%s') consumed by the connector", dlq, s.TopicsRegex), "topics.regex")
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package connectconfig
 
 import (
-	"strconv"
 	"strings"
 
 	"github.com/troupeio/troupe/codec/configdef"
@@ -22,14 +21,8 @@ type Limits struct{ Records, Bytes float64 }
 
 // LimitsOf reads them from a configuration that was validated.
 func LimitsOf(config map[string]string) Limits {
-	read := func(name string) float64 {
-		n, err := strconv.ParseInt(strings.TrimSpace(config[name]), 10, 64)
-		if err != nil || n < 1 {
-			return 0
-		}
-		return float64(n)
-	}
-	return Limits{read(ThrottleRecords), read(ThrottleBytes)}
+	s := commonconfig.Parse(config)
+	return Limits{float64(s.RecordsPerSecond), float64(s.BytesPerSecond)}
 }
 
 // LiveOnly reports whether two configurations differ, and in nothing but settings that running

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors/file/textfile"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // A line that has no end within maxLine bytes counts as one that has none, unless the
@@ -95,5 +96,5 @@ func (t *SourceTask) skipLine() {
 
 // tolerates reports whether the connector is to skip what it cannot take.
 func tolerates(config map[string]string) bool {
-	return strings.EqualFold(strings.TrimSpace(config["errors.tolerance"]), "all")
+	return commonconfig.Parse(config).Errors.TolerateAll
 }

@@ -3,11 +3,11 @@ package jdbc
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors/internal/database"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // sourceProblems checks the source's settings against each other.
@@ -91,7 +91,7 @@ func (v vendor) hints(s *configdef.Values, server *database.Server) []string {
 
 // severalTasks reports whether the settings let a source spread tables over several tasks.
 func (v vendor) severalTasks(s *configdef.Values) bool {
-	tasks, _ := strconv.Atoi(strings.TrimSpace(s.Originals()["tasks.max"])) // the worker has checked it
+	tasks := commonconfig.Parse(s.Originals()).TasksMax
 	return tasks > 1 && !v.hasQuery(s) && len(s.List(whitelistKey)) != 1
 }
 

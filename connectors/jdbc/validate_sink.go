@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"net"
-	"slices"
 	"strings"
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors/internal/database"
 	"github.com/troupeio/troupe/connectors/jdbc/internal/sink"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // Validate checks the settings against each other and asks the database: whether it
@@ -75,7 +75,7 @@ func topicsToCheck(config map[string]string, task sink.Config) []string {
 	if task.AutoCreate || byTopic && strings.TrimSpace(config["transforms"]) != "" {
 		return nil
 	}
-	return slices.DeleteFunc(configdef.SplitList(config["topics"]), func(topic string) bool { return topic == "" })
+	return commonconfig.Parse(config).Topics
 }
 
 // checkSettings checks the settings against each other, and reports whether they make a task's configuration.

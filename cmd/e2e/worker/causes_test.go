@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cmd/dev/devregistry"
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
 	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
@@ -75,7 +75,7 @@ func TestNoMatchAndAvroPreviews(t *testing.T) {
 	}
 	shows("/connectors/out/explain", `{id: "9", name: "xxxx"}`, true)
 	shows("/errors", "Value (xxxx) was out of range", true)
-	w.Put("out", harness.With(sink, cluster.LetterPreviewSetting, "text"))
+	w.Put("out", harness.With(sink, commonconfig.DeadLetterPreview, "text"))
 	shows("/connectors/out/dlq", `{"id":"2","name":"Anna"}`, false)
 	w.Shutdown()
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/troupeio/troupe/connectors/configprovider"
 	"github.com/troupeio/troupe/connectors/converters"
 	"github.com/troupeio/troupe/connectors/transforms"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // timeout ends a wait that hangs.
@@ -47,7 +48,7 @@ func Run(t testing.TB, plugin connectors.Plugin, config map[string]string) *Work
 	t.Helper()
 	w := &Worker{t: t, config: map[string]string{"name": "test", "connector.class": plugin.Class}, cluster: newCluster()}
 	maps.Copy(w.config, config)
-	topics := strings.FieldsFunc(config["topics"], func(r rune) bool { return r == ',' || r == ' ' })
+	topics := commonconfig.Parse(config).Topics
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.AllowAutoTopicCreation(), kfake.DefaultNumPartitions(1),
 		kfake.SeedTopics(1, topics...))
 	w.check(err)

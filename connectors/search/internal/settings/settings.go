@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/awsauth"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/redact"
 )
 
@@ -170,7 +171,7 @@ func newConfig(class Class, v *configdef.Values) *Config {
 		CompactMaps:  v.Bool("compact.map.entries"),
 		Upsert:       word(v, class.WriteMethodKey()) == "upsert",
 		Tombstones:   Behavior(word(v, NullValuesKey)),
-		Tolerant:     strings.EqualFold(strings.TrimSpace(config["errors.tolerance"]), "all"),
+		Tolerant:     commonconfig.Parse(config).Errors.TolerateAll,
 	}
 	c.Secrets = redact.Secrets(config, map[string]bool{PasswordKey: true, APIKeyKey: true})
 	for _, text := range v.List(URLKey) {

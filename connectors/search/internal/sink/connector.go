@@ -6,15 +6,14 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/taskconfig"
 	"github.com/troupeio/troupe/connectors/search/internal/server"
 	"github.com/troupeio/troupe/connectors/search/internal/settings"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/contract"
 )
 
@@ -51,13 +50,13 @@ func (c *Connector) ValidateOffline(config map[string]string) map[string][]strin
 	if err != nil {
 		return out // the definition reports it
 	}
-	reporter := strings.TrimSpace(config["errors.deadletterqueue.topic.name"]) != "" ||
-		strings.EqualFold(strings.TrimSpace(config["errors.log.enable"]), "true")
+	common := commonconfig.Parse(config)
+	reporter := common.DeadLetters.Topic != "" || common.Errors.Log
 	if setting := reportingSetting(s); setting != "" && !reporter {
 		out[setting] = []string{setting + needsReporter}
 	}
-	if len(s.Resources) > 0 && strings.TrimSpace(config["transforms"]) == "" { // a transform may rename the topics
-		for _, topic := range configdef.SplitList(config["topics"]) {
+	if len(s.Resources) > 0 && len(common.Transforms) == 0 { // a transform may rename the topics
+		for _, topic := range common.Topics {
 			if key := c.Class.ResourcesKey(); s.Resources[topic] == "" {
 				out[key] = append(out[key], key+" has no entry for the topic "+topic)
 			}

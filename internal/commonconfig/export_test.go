@@ -1,0 +1,3 @@
+package commonconfig
+
+var Definition = definition
