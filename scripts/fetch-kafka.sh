@@ -15,6 +15,9 @@
 # a later one, which answer the vectors in testdata/golden.
 #   <cache>/connect-<version>/libs/*.jar
 #
+# With --tools it is Kafka's command-line tools, with the broker's classes, which kafka-configs needs.
+#   <cache>/tools-<version>/libs/*.jar
+#
 # With --avrodata it is Apicurio's fork of Confluent's AvroData instead, with Avro,
 # to stand beside Kafka's jars on a class path: Confluent's own is not on Maven Central.
 #   <cache>/avrodata-<version>/libs/*.jar
@@ -42,6 +45,9 @@ elif [ "${1:-}" = "--broker" ]; then
 	broker_version=$2
 	what="Apache Kafka's broker $broker_version" name="broker-$broker_version"
 	shift 2
+elif [ "${1:-}" = "--tools" ]; then
+	what="Apache Kafka's tools $kafka_version" name="tools-$kafka_version"
+	shift
 elif [ "${1:-}" = "--avrodata" ]; then
 	what="AvroData $avrodata_version" name="avrodata-$avrodata_version"
 	shift
@@ -101,6 +107,9 @@ dependency() {
 			dependency org.apache.kafka "$artifact" "$kafka_version"
 		done
 		dependency org.apache.logging.log4j log4j-slf4j-impl "$log4j_version"
+	elif [ "$name" = "tools-$kafka_version" ]; then
+		dependency org.apache.kafka kafka-tools "$kafka_version"
+		dependency org.apache.kafka "kafka_$scala_version" "$kafka_version"
 	elif [ -n "${broker_version:-}" ]; then
 		dependency org.apache.kafka "kafka_$scala_version" "$broker_version"
 		dependency org.slf4j slf4j-reload4j "$reload4j_binding_version"

@@ -4,7 +4,7 @@
 #
 #   scripts/test-deps.sh [PART...]     the default is every part but the last six
 #
-#   kafka        JDK 17, Maven, and the jars of Apache Kafka and AvroData
+#   kafka        JDK 17, Maven, and the jars of Apache Kafka, its tools and AvroData
 #   postgresql   Debian's PostgreSQL
 #   postgresql-17  PostgreSQL 17 with PostGIS and pgvector from conda-forge, for change data capture
 #   pgbouncer    Debian's PgBouncer
@@ -225,6 +225,7 @@ for part; do
   case $part in
   kafka)
     scripts/fetch-kafka.sh >/dev/null || report "could not fetch Apache Kafka's jars"
+    scripts/fetch-kafka.sh --tools >/dev/null || report "could not fetch Apache Kafka's tools"
     scripts/fetch-kafka.sh --avrodata >/dev/null || report "could not fetch AvroData's jars"
     ;;
   older-kafka)

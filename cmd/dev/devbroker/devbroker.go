@@ -6,7 +6,8 @@
 // a crash left open (recover.go), topics that their first use creates
 // (autocreate.go), names that no topic may have (names.go), where it listens and what it calls itself (listener.go), bytes
 // on the port that are not Kafka's (guard.go), members that are gone before they have
-// joined (joins.go), errors that are only logged (log.go).
+// joined (joins.go), errors that are only logged (log.go), admin requests that kfake treats differently from Kafka
+// (admin.go, configs.go).
 package devbroker
 
 import (
@@ -141,6 +142,7 @@ func Start(ctx context.Context, o Options) (_ *Broker, err error) {
 	lifetime, cancel := context.WithCancel(context.Background())
 	b.cancel = cancel
 	b.listener.beforeMetadata = autoCreate(lifetime, kadm.NewClient(b.private), o.Logger)
+	b.listener.beforeDeleteGroups = offsetsDeleter(lifetime, kadm.NewClient(b.private), o.Logger)
 	b.listener.refuse = refuseNames(b.cluster)
 	b.leavers = &leavers{ctx: lifetime, client: b.private, log: o.Logger}
 	b.listener.leave = b.leavers.leave

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,7 +21,7 @@ const maxRequestBytes = 100 << 20
 // request that it does not know, so that a browser on the port would end the
 // process. And it sees first what requests name topics that may have to
 // be created, see autoCreate, or that none may have, see refuseNames; and which member
-// waits to join a group, see leavers.
+// waits to join a group, see leavers. It also corrects admin requests and their responses, see correct.
 //
 // kfake reads from one goroutine at a time, and writes an answer at a time from another.
 type guardedConn struct {
@@ -30,8 +31,9 @@ type guardedConn struct {
 	held []byte // bytes of the current request that were taken out of r
 	l    *listener
 
-	mu   sync.Mutex
-	join *join // without an answer
+	mu         sync.Mutex
+	join       *join                // without an answer
+	amendments map[uint32]amendment // by correlation id; guarded by mu
 }
 
 // Read implements [net.Conn].
@@ -63,7 +65,8 @@ func (c *guardedConn) nextRequest() error {
 		_ = c.Close()
 		return errors.New("not a Kafka request")
 	}
-	if key != int16(kmsg.Metadata) && key != int16(kmsg.CreateTopics) && key != int16(kmsg.JoinGroup) {
+	admin := slices.Contains(adminKeys, kmsg.Key(key))
+	if !admin && key != int16(kmsg.Metadata) && key != int16(kmsg.JoinGroup) {
 		c.left = 4 + int(size)
 		return nil
 	}
@@ -72,11 +75,26 @@ func (c *guardedConn) nextRequest() error {
 		return err
 	}
 	c.held = request
-	if key == int16(kmsg.JoinGroup) {
-		c.waits(joinOf(request))
+	req, header := parseRequest(request)
+	if req == nil {
 		return nil
 	}
-	named, create := topicsOf(request)
+	correlation := binary.BigEndian.Uint32(header[8:])
+	if admin {
+		if apply := correct(req); apply != nil {
+			c.mu.Lock()
+			c.amendments[correlation] = amendment{req.ResponseKind(), apply}
+			c.mu.Unlock()
+		}
+		c.held = newFrame(header, req.AppendTo(nil))
+	}
+	switch req := req.(type) {
+	case *kmsg.JoinGroupRequest:
+		c.waits(&join{correlation: correlation, group: req.Group, member: req.MemberID})
+	case *kmsg.DeleteGroupsRequest:
+		c.l.beforeDeleteGroups(req.Groups)
+	}
+	named, create := topicsOf(req)
 	var legal, illegal []string
 	for _, t := range named {
 		if legalTopic(t) {
@@ -95,10 +113,9 @@ func (c *guardedConn) nextRequest() error {
 }
 
 // topicsOf returns the topics that a metadata request or one to create topics names,
-// and whether it is a metadata request that may create them. What it cannot read is
-// kfake's to answer.
-func topicsOf(request []byte) (topics []string, create bool) {
-	switch req := parseRequest(request).(type) {
+// and whether it is a metadata request that may create them.
+func topicsOf(req kmsg.Request) (topics []string, create bool) {
+	switch req := req.(type) {
 	case *kmsg.MetadataRequest:
 		for _, t := range req.Topics {
 			if t.Topic != nil {
@@ -123,17 +140,24 @@ func (c *guardedConn) waits(j *join) *join {
 	return was
 }
 
-// Write implements [net.Conn].
+// Write implements [net.Conn]. p is one whole response.
 func (c *guardedConn) Write(p []byte) (int, error) {
-	n, err := c.Conn.Write(p)
-	if err == nil && len(p) >= 8 {
-		c.mu.Lock()
-		if c.join != nil && c.join.correlation == binary.BigEndian.Uint32(p[4:]) {
-			c.join = nil
-		}
-		c.mu.Unlock()
+	correlation, frame := binary.BigEndian.Uint32(p[4:]), p
+	c.mu.Lock()
+	if a, ok := c.amendments[correlation]; ok {
+		delete(c.amendments, correlation)
+		frame = a.rewrite(p)
 	}
-	return n, err
+	c.mu.Unlock()
+	if _, err := c.Conn.Write(frame); err != nil {
+		return 0, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.join != nil && c.join.correlation == correlation {
+		c.join = nil
+	}
+	return len(p), nil
 }
 
 // Close implements [net.Conn].

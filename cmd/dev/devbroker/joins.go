@@ -2,7 +2,6 @@ package devbroker
 
 import (
 	"context"
-	"encoding/binary"
 	"log/slog"
 	"sync"
 	"time"
@@ -23,23 +22,14 @@ type join struct {
 	member      string // "" when it has no id yet
 }
 
-// joinOf reads a request to join a group; nil when it cannot.
-func joinOf(request []byte) *join {
-	req, ok := parseRequest(request).(*kmsg.JoinGroupRequest)
-	if !ok {
-		return nil
-	}
-	return &join{correlation: binary.BigEndian.Uint32(request[8:]), group: req.Group, member: req.MemberID}
-}
-
-// parseRequest reads a request with its length; nil when it cannot: that is kfake's to
-// answer.
-func parseRequest(request []byte) kmsg.Request {
+// parseRequest parses a frame, and also returns its header with the length. It returns nil for an invalid request,
+// which is left to kfake.
+func parseRequest(request []byte) (_ kmsg.Request, header []byte) {
 	r := kbin.Reader{Src: request[4:]}
 	req := kmsg.RequestForKey(r.Int16())
 	req.SetVersion(r.Int16())
 	if req.GetVersion() < 0 || req.GetVersion() > req.MaxVersion() {
-		return nil
+		return nil, nil
 	}
 	r.Int32()          // correlation id
 	r.NullableString() // client id
@@ -47,9 +37,9 @@ func parseRequest(request []byte) kmsg.Request {
 		kmsg.SkipTags(&r)
 	}
 	if !r.Ok() || req.ReadFrom(r.Src) != nil {
-		return nil
+		return nil, nil
 	}
-	return req
+	return req, request[:len(request)-len(r.Src)]
 }
 
 // leavers has members leave their group whose connection ended while they waited to

@@ -36,6 +36,8 @@ type listener struct {
 	// may have, before kfake sees the request of that key. Set before open.
 	beforeMetadata func(topics []string)
 	refuse         func(key kmsg.Key, topics []string)
+	// beforeDeleteGroups is called before kfake sees a request to delete groups. Set before open.
+	beforeDeleteGroups func(groups []string)
 	// leave is called for a member whose connection ended while it waited to join.
 	leave func(j join, from string)
 
@@ -130,7 +132,7 @@ func (l *listener) acceptPublic() {
 			}
 			continue // of one connection, such as one that was reset while it waited
 		}
-		guarded := &guardedConn{Conn: conn, r: bufio.NewReader(conn), l: l}
+		guarded := &guardedConn{Conn: conn, r: bufio.NewReader(conn), l: l, amendments: map[uint32]amendment{}}
 		if err := l.hand(context.Background(), guarded); err != nil {
 			return
 		}

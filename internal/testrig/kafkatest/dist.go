@@ -76,6 +76,15 @@ func FetchAvroData(ctx context.Context) ([]string, error) {
 	return filepath.Glob(filepath.Join(dir, "libs", "*.jar"))
 }
 
+// FetchTools is [Fetch] for Kafka's command-line tools.
+func FetchTools(ctx context.Context) (Dist, error) {
+	dist, err := Fetch(ctx)
+	if err == nil {
+		dist.Dir, err = fetch(ctx, "Apache Kafka's tools", "--tools")
+	}
+	return dist, err
+}
+
 // fetch runs the script if what it fetches is not there, and returns where it is.
 func fetch(ctx context.Context, what string, args ...string) (string, error) {
 	root, err := moduleRoot()
