@@ -34,19 +34,25 @@ type storedFormat struct {
 	extend func(s *storedSystem)
 	// sinkFiles holds the lines of each sink's file after extend.
 	sinkFiles map[string][]string
+	login     string // the user information in the distributed worker's URL, if it has a users file
 }
+
+const stringEnvelope = `{"schema":{"type":"string","optional":false},"payload":`
 
 var storedFormats = map[string]storedFormat{
 	"format-1": {"lines", (*storedSystem).extendFormat1, map[string][]string{
 		"out.txt":       {"alpha", "beta", "gamma", "delta"},
 		"group-out.txt": {"alpha", "beta", "gamma", "delta"},
-	}},
+	}, ""},
 	"format-2": {"rows", (*storedSystem).extendFormat2, map[string][]string{
 		"out.csv":     {"id,name", "1,10", "2,twenty", "3,30", "4,40"},
 		"picky.jsonl": {`{"id":1,"name":10}`, `{"id":3,"name":30}`, `{"id":4,"name":40}`},
 		"out.jsonl": {`{"id":1,"name":"10"}`, `{"id":2,"name":"twenty"}`, `{"id":3,"name":"30"}`,
 			`{"id":4,"name":"40"}`},
-	}},
+	}, ""},
+	"format-3": {"lines", (*storedSystem).extendFormat3, map[string][]string{
+		"out.txt": {stringEnvelope + `"alpha"}`, stringEnvelope + `"beta"}`, stringEnvelope + `"gamma"}`},
+	}, "admin:fixture-password@"},
 }
 
 // TestStoredDataOpens starts this build on the data of released builds, after a graceful stop and after
@@ -87,12 +93,14 @@ type storedSystem struct {
 	// The content of expected.json.
 	connectors map[string]map[string]any
 	subjects   []string
+	histories  map[string]storedHistory
 }
 
 func openStored(t *testing.T, archive string, format storedFormat) *storedSystem {
 	freeAddr := func() string { return tcptest.FreeAddr(t) }
 	s := &storedSystem{t: t, format: format, dir: t.TempDir(), kafka: freeAddr()}
-	s.readExpected(filepath.Join(filepath.Dir(archive), "expected.json"))
+	dir, name := filepath.Split(archive)
+	s.readExpected(filepath.Join(dir, "expected.json"), strings.TrimSuffix(name, ".tar.gz"))
 	harness.Unpack(t, archive, s.dir)
 
 	// Without a connector file, troupe dev would add its demonstration. This connector is already stored.
@@ -117,6 +125,7 @@ func openStored(t *testing.T, archive string, format storedFormat) *storedSystem
 	props := harness.With(file.Map(), "bootstrap.servers", s.kafka, "listeners", "http://"+freeAddr(),
 		"gossip.bind", "127.0.0.1:0", "node.id", storedNodeID)
 	s.worker = harness.LaunchAs(t, kafkatest.ProcessSpec{Dir: s.dir}, "distributed", props)
+	s.worker.URL = strings.Replace(s.worker.URL, "://", "://"+format.login, 1)
 	s.worker.WaitReady()
 	if !strings.Contains(s.worker.Log(), "this node has lived before") {
 		t.Error("the worker has not read its node state")
@@ -124,7 +133,8 @@ func openStored(t *testing.T, archive string, format storedFormat) *storedSystem
 	return s
 }
 
-func (s *storedSystem) readExpected(path string) {
+// readExpected reads expected.json for the archive "stopped" or "killed".
+func (s *storedSystem) readExpected(path, archive string) {
 	b, err := os.ReadFile(path)
 	if err != nil {
 		s.t.Fatal(err)
@@ -132,6 +142,13 @@ func (s *storedSystem) readExpected(path string) {
 	var all map[string]json.RawMessage
 	if err := json.Unmarshal(b, &all); err != nil {
 		s.t.Fatal(err)
+	}
+	if all["killed"] != nil { // in format 1, "stopped" is a connector
+		if err := json.Unmarshal(all[archive], &s.histories); err != nil {
+			s.t.Fatalf("%s in %s: %v", archive, path, err)
+		}
+		delete(all, "stopped")
+		delete(all, "killed")
 	}
 	s.connectors = make(map[string]map[string]any)
 	for name, raw := range all {
