@@ -54,11 +54,14 @@ func TestLargeDirectory(t *testing.T) {
 	}
 }
 
-// TestDirectoryThroughAnUpgrade replaces the nodes of the released build one by one, and then brings one back.
+// withFileLists is the last released commit whose task configurations list the files of a directory.
+const withFileLists = "9c89a16"
+
+// TestDirectoryThroughAnUpgrade replaces the nodes of a released build one by one, and then brings one back.
 // Files arrive and grow throughout, and each row arrives once.
 func TestDirectoryThroughAnUpgrade(t *testing.T) {
 	tier.Proof(t)
-	c, old := harness.NewCluster(t, 2, patient()...), harness.ProgramOf(t, released)
+	c, old := harness.NewCluster(t, 2, patient()...), harness.ProgramOf(t, withFileLists)
 	for _, n := range c.Nodes {
 		n.Build = old
 		n.Launch()

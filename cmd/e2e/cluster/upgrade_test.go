@@ -8,16 +8,13 @@ import (
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 )
 
-// released is the latest released commit. Its nodes must work in one cluster with this build's.
-const released = "9c89a16"
-
 // TestRollingUpgrade replaces the nodes of a released build by this one's, one by one,
 // while lines flow through sources and sinks. In each mixture, whoever leads,
 // connectors are created, changed and deleted through every node; at the end nothing is
 // missing.
 func TestRollingUpgrade(t *testing.T) {
 	harness.Parallel(t)
-	old := harness.ProgramOf(t, released)
+	old := harness.ProgramOf(t, harness.Released)
 	c := harness.NewCluster(t, 3, patient()...)
 	for _, n := range c.Nodes {
 		n.Build = old

@@ -11,6 +11,10 @@ import (
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
+// Released is the latest released commit. This build must work in one cluster with its nodes, and continue its
+// connectors.
+const Released = "395cf643"
+
 // building serializes the calls of ProgramOf.
 var building sync.Mutex
 
