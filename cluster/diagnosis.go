@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // The health of a connector. docs/troubleshooting.md describes each value.
@@ -16,6 +17,7 @@ const (
 	HealthStalled    = "STALLED"
 	HealthWaiting    = "WAITING"
 	HealthUnknown    = "UNKNOWN"
+	HealthIncomplete = "INCOMPLETE"
 	HealthSkipping   = "SKIPPING"
 	HealthFiltering  = "FILTERING"
 	HealthStopped    = "STOPPED"
@@ -27,8 +29,8 @@ const (
 
 // HealthOrder lists the health values, the worst first. Those before [HealthStopped] are unhealthy.
 var HealthOrder = []string{HealthFailed, HealthRestarting, HealthUnassigned, HealthStalled, HealthWaiting,
-	HealthUnknown, HealthSkipping, HealthFiltering, HealthStopped, HealthPaused, HealthStarting, HealthThrottled,
-	HealthRunning}
+	HealthUnknown, HealthIncomplete, HealthSkipping, HealthFiltering, HealthStopped, HealthPaused, HealthStarting,
+	HealthThrottled, HealthRunning}
 
 // Explanation is the diagnosis of a connector: its health, the cause and the cures.
 type Explanation struct {
@@ -44,7 +46,12 @@ type Explanation struct {
 	Quoted  string       `json:"quoted,omitempty"` // the part of Summary that may quote a record, or ""
 	// Reasons are the connector's problems, the worst first.
 	Reasons []Reason `json:"reasons"`
-	// Warnings do not affect Health. The list of all connectors lacks those about the configuration.
+	// Findings are the losses, which make the connector unhealthy, and then the risks.
+	Findings []finding.Entry `json:"findings"`
+	// Dismissals hide present and later findings.
+	Dismissals []finding.Dismissal `json:"dismissals,omitempty"`
+	// Warnings repeat the findings, and name probable mistakes in the configuration. The list of all connectors lacks
+	// the mistakes.
 	Warnings []Warning `json:"warnings"`
 	// Notes are sentences about facts that are not problems: the class that runs, a snapshot, the database's log.
 	Notes []string `json:"notes,omitempty"`
@@ -77,12 +84,14 @@ type Reason struct {
 	Cures  []advice.Cure  `json:"cures"` // alternatives, the best first
 }
 
-// Warning describes a setting that is accepted but is probably a mistake, or a risk in the connector's database.
+// Warning describes a setting that is accepted but is probably a mistake, or repeats a finding.
 type Warning struct {
 	Setting string `json:"setting"`
 	Message string `json:"message"`
 	// Suggestion is the setting that was probably meant, or "".
 	Suggestion string `json:"suggestion,omitempty"`
+	// Finding is the ID of the finding that the warning repeats, or "".
+	Finding string `json:"finding,omitempty"`
 }
 
 // BrokenLink reports that the REST requests of one node to another fail.

@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // TaskReport is what the node that runs a task knows of it at present. Nodes tell it to each
@@ -58,6 +59,8 @@ type TaskReport struct {
 	ClassNote string `json:"class_note,omitempty"`
 	// Capture is the report of a change data capture task.
 	Capture *capture.Report `json:"capture,omitempty"`
+	// Risks are the risks that the task's current run has found.
+	Risks []finding.Entry `json:"risks,omitempty"`
 
 	Failures  []FailureReport `json:"failures"`
 	RestartAt *time.Time      `json:"restart_at"`
@@ -113,6 +116,7 @@ type PartitionLag struct {
 // methods may be called from any goroutine.
 type Watcher interface {
 	Charts
+	FindingKeeper
 	// Reports gathers the reports of all nodes that answer; silent are the others.
 	Reports(ctx context.Context, connector string) (reports []TaskReport, silent []string, err error)
 	// OwnReports are those of this node.

@@ -944,6 +944,93 @@ paths:
           $ref: '#/components/responses/Failure'
         '503':
           $ref: '#/components/responses/Unavailable'
+  /connectors/{connector}/findings:
+    parameters:
+    - $ref: '#/components/parameters/connector'
+    get:
+      operationId: getFindings
+      tags:
+      - connectors
+      summary: The losses and risks of a connector
+      description: A loss makes the health INCOMPLETE until it is cured or dismissed. A risk disappears with its cause.
+      responses:
+        '200':
+          description: At most 100 findings, and one with the code more_findings that counts the others.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Findings'
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '404':
+          $ref: '#/components/responses/NotFound'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
+    post:
+      operationId: importFindings
+      tags:
+      - connectors
+      summary: Restore the losses and dismissals of a backup
+      description: Risks, and losses that the connector already has, are ignored.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/Findings'
+      responses:
+        '200':
+          description: They are stored.
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '404':
+          $ref: '#/components/responses/NotFound'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '415':
+          $ref: '#/components/responses/UnsupportedMediaType'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
+  /connectors/{connector}/findings/dismiss:
+    parameters:
+    - $ref: '#/components/parameters/connector'
+    post:
+      operationId: dismissFindings
+      tags:
+      - connectors
+      summary: Dismiss findings, or undo a dismissal
+      description: Nothing is changed unless every ID is known.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/DismissRequest'
+      responses:
+        '200':
+          description: The findings that were dismissed, and the dismissals that were stored or removed.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Findings'
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '404':
+          $ref: '#/components/responses/NotFound'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '415':
+          $ref: '#/components/responses/UnsupportedMediaType'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
   /connectors/{connector}/signals:
     parameters:
     - $ref: '#/components/parameters/connector'
@@ -2483,12 +2570,24 @@ components:
             type: string
         capture:
           $ref: '#/components/schemas/Capture'
+        findings:
+          type: array
+          description: The losses, and then the risks.
+          items:
+            $ref: '#/components/schemas/Finding'
+        dismissals:
+          type: array
+          items:
+            $ref: '#/components/schemas/Dismissal'
         warnings:
           type: array
-          description: Risks in the connector's database, and settings that are probably mistakes. The list of all connectors lacks the latter.
+          description: Each finding in one line, and settings that are probably mistakes. The list of all connectors lacks the latter.
           items:
             type: object
             properties:
+              finding:
+                type: string
+                description: The ID of the finding that the warning repeats.
               setting:
                 type: string
               message:
@@ -2510,10 +2609,88 @@ components:
           items:
             type: string
           description: Nodes that have not answered.
+    Findings:
+      type: object
+      properties:
+        findings:
+          type: array
+          items:
+            $ref: '#/components/schemas/Finding'
+        dismissals:
+          type: array
+          items:
+            $ref: '#/components/schemas/Dismissal'
+    Finding:
+      type: object
+      required: [id, kind, code, subject, message, count, cure, first, last]
+      properties:
+        id:
+          type: string
+          description: Derived from the code and the subject.
+        kind:
+          type: string
+          enum: [loss, risk]
+        code:
+          type: string
+        subject:
+          type: string
+          description: A table, column, topic partition or file.
+        message:
+          type: string
+        count:
+          type: integer
+          description: The affected records, or the occurrences if their number is unknown.
+        offsets:
+          type: object
+          description: The first and the last affected offset or byte position. Absent if they are unknown.
+          properties:
+            first:
+              type: integer
+            last:
+              type: integer
+        cure:
+          $ref: '#/components/schemas/Cure'
+        first:
+          type: string
+          format: date-time
+        last:
+          type: string
+          format: date-time
+    Dismissal:
+      type: object
+      required: [id, code, at]
+      properties:
+        id:
+          type: string
+          description: The ID of the finding, or its code if all subjects are dismissed.
+        code:
+          type: string
+        subject:
+          type: string
+        user:
+          type: string
+        at:
+          type: string
+          format: date-time
+    DismissRequest:
+      type: object
+      required: [ids]
+      properties:
+        ids:
+          type: array
+          description: IDs of findings, or codes, which select all findings with that code.
+          items:
+            type: string
+        always:
+          type: boolean
+          description: Also dismiss later findings. A risk is always dismissed in this way.
+        undo:
+          type: boolean
+          description: Remove the dismissals with these IDs or codes instead.
     ConnectorHealth:
       type: string
       description: The worst first.
-      enum: [FAILED, RESTARTING, UNASSIGNED, STALLED, WAITING, UNKNOWN, SKIPPING, FILTERING, STOPPED, PAUSED, STARTING, THROTTLED, RUNNING]
+      enum: [FAILED, RESTARTING, UNASSIGNED, STALLED, WAITING, UNKNOWN, INCOMPLETE, SKIPPING, FILTERING, STOPPED, PAUSED, STARTING, THROTTLED, RUNNING]
     Cure:
       type: object
       required:
@@ -2524,12 +2701,20 @@ components:
         action:
           type: string
           description: Absent if the cure lies outside Troupe.
-          enum: [set, edit, restart, resume, replay, tap, logs, nodes]
+          enum: [set, edit, restart, resume, replay, tap, logs, nodes, snapshot, reset_offsets, dismiss]
         settings:
           type: object
           description: For set, the settings to apply.
           additionalProperties:
             type: string
+        tables:
+          type: array
+          description: For snapshot, the tables to read again.
+          items:
+            type: string
+        finding:
+          type: string
+          description: For dismiss, the ID of the finding.
         unset:
           type: array
           description: For set, the settings to remove.
@@ -2735,6 +2920,11 @@ components:
         class_note:
           type: string
           description: Why the connector's class runs natively or from a jar, where both are possible.
+        risks:
+          type: array
+          description: The risks that the task's current run has found.
+          items:
+            $ref: '#/components/schemas/Finding'
         capture:
           $ref: '#/components/schemas/Capture'
         no_progress:
@@ -3195,12 +3385,12 @@ components:
         errors:
           type: array
           items:
-            $ref: '#/components/schemas/Finding'
+            $ref: '#/components/schemas/ConfigProblem'
         warnings:
           type: array
           items:
-            $ref: '#/components/schemas/Finding'
-    Finding:
+            $ref: '#/components/schemas/ConfigProblem'
+    ConfigProblem:
       type: object
       required: [setting, message]
       properties:

@@ -122,6 +122,7 @@ func (v *redactor) report(connector string, t *cluster.TaskReport) {
 		v.failure(connector, &t.Failures[i])
 	}
 	t.ClassNote = v.withoutSecrets(connector, t.ClassNote)
+	v.findings(connector, t.Risks, nil)
 	if t.Capture != nil {
 		for i := range t.Capture.Warnings {
 			t.Capture.Warnings[i].Message = v.withoutSecrets(connector, t.Capture.Warnings[i].Message)
@@ -161,6 +162,7 @@ func (v *redactor) explanation(e *cluster.Explanation) {
 		}
 		v.cures(e.Name, r.Cures)
 	}
+	v.findings(e.Name, e.Findings, e.Dismissals)
 	for i := range e.Warnings {
 		e.Warnings[i].Message = v.withoutSecrets(e.Name, e.Warnings[i].Message)
 	}

@@ -93,6 +93,11 @@ func (a *api) routes() []route {
 		get("/connectors/{connector}/audit", viewer(redacted(hide, a.watch.audit, (*redactor).allStrings))),
 		get("/connectors/{connector}/events", viewer(redacted(hide, a.watch.events, (*redactor).events))),
 		get("/connectors/{connector}/explain", viewer(redacted(hide, a.watch.explain, (*redactor).explanation))),
+		{pattern: "/connectors/{connector}/findings", body: []string{mPost}, methods: endpoints{
+			mGet:  viewer(redacted(hide, a.watch.findings, (*redactor).ownFindings)),
+			mPost: editor(recordBody(a.watch.importFindings))}},
+		{pattern: "/connectors/{connector}/findings/dismiss", body: []string{mPost},
+			methods: endpoints{mPost: operator(recordBody(redacted(hide, a.watch.dismiss, (*redactor).ownFindings)))}},
 		get("/connectors/{connector}/tap", operator(redacted(hide, a.watch.tap, (*redactor).allStrings))),
 		get("/connectors/{connector}/dlq", operator(redacted(hide, a.watch.letters, (*redactor).letters))),
 		{pattern: "/connectors/{connector}/dlq/replay", body: []string{mPost},

@@ -34,20 +34,21 @@ var expectedRoles = map[string][]string{
 		"GET /connectors/{connector}/topics", "GET /connectors/{connector}/lag", "GET /connectors/{connector}/audit",
 		"GET /connectors/{connector}/events", "GET /connectors/{connector}/explain",
 		"GET /connectors/{connector}/offsets", "GET /connectors/{connector}/history",
+		"GET /connectors/{connector}/findings",
 		"GET /connectors/{connector}/series", "GET /series", "GET /flow",
 	},
 	"operator": {
 		"POST /connectors/{connector}/restart", "POST /connectors/{connector}/tasks/{task:int}/restart",
 		"PUT /connectors/{connector}/stop", "PUT /connectors/{connector}/pause", "PUT /connectors/{connector}/resume",
 		"GET /connectors/{connector}/tap", "GET /connectors/{connector}/dlq", "POST /connectors/{connector}/dlq/replay",
-		"POST /connectors/{connector}/signals",
+		"POST /connectors/{connector}/signals", "POST /connectors/{connector}/findings/dismiss",
 	},
 	"editor": {
 		"POST /connectors", "DELETE /connectors/{connector}",
 		"PUT /connectors/{connector}/config", "PATCH /connectors/{connector}/config",
 		"PATCH /connectors/{connector}/offsets", "DELETE /connectors/{connector}/offsets",
 		"PUT /connectors/{connector}/topics/reset", "PUT /connector-plugins/{plugin}/config/validate",
-		"POST /config/check",
+		"POST /config/check", "POST /connectors/{connector}/findings",
 	},
 	"admin": {
 		"POST /cluster/nodes/{node}/drain", "POST /cluster/nodes/{node}/undrain",

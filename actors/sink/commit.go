@@ -108,20 +108,20 @@ func (r *putLoop) commit(parts []connectors.TopicPartition, wait bool) {
 	}
 }
 
-// reportsAreOut waits until the dead letter queue has what was reported to it: what a
-// report is about must not be committed before.
+// reportsAreOut calls [shared.flushReports] and reports whether it succeeded. No offset is committed before that.
 func (r *putLoop) reportsAreOut() bool {
 	err := r.flushReports(r.run.Context())
 	if err != nil && !errors.Is(err, context.Canceled) {
-		seldom.Log(r.Log, slog.LevelWarn, "offsets are not committed, because reports to the dead letter queue are outstanding", "err", err)
+		seldom.Log(r.Log, slog.LevelWarn, "offsets are not committed, because reports to the dead letter queue "+
+			"or findings are outstanding", "err", err)
 	}
 	return err == nil
 }
 
-// flushReports waits until the dead letter queue has all reported records.
+// flushReports waits until the reported losses are stored, and the dead letter queue has all reported records.
 func (r *shared) flushReports(ctx context.Context) error {
 	dlq := r.parts.Load().DLQ
-	if dlq.Idle() {
+	if dlq.Idle() && r.Losses.Stored() {
 		return nil
 	}
 	if r.lease.Lapsed() {
@@ -131,6 +131,9 @@ func (r *shared) flushReports(ctx context.Context) error {
 	defer cancel()
 	ctx, release := task.WhileLeased(ctx, r.Lease) // without a lease the queue writes nothing
 	defer release()
+	if err := r.Losses.AwaitLosses(ctx); err != nil || dlq.Idle() {
+		return err
+	}
 	return dlq.Flush(ctx)
 }
 

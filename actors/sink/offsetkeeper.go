@@ -195,6 +195,9 @@ func (r *putLoop) preCommit(want map[connectors.TopicPartition]int64) (map[conne
 	if err != nil || k == nil || len(safe) == 0 {
 		return safe, err
 	}
+	if !r.Losses.Stored() && !r.reportsAreOut() { // the plugin can report a loss while it flushes
+		return nil, nil
+	}
 	theirs := maps.Clone(safe)
 	err = r.call(r.run.Context(), "keeping offsets", func(ctx context.Context) error { return k.KeepOffsets(ctx, theirs) })
 	if err == nil || supervise.Abandoned(err) || errors.Is(err, connectors.ErrTakenOver) {
@@ -211,7 +214,7 @@ func (r *putLoop) lettersFirst(recs []data.Record) error {
 	if len(recs) == 0 || r.parts.Load().keeper() == nil || r.reportsAreOut() {
 		return nil
 	}
-	return connectors.Retriable(errors.New("the dead letter queue does not have all reports yet"))
+	return connectors.Retriable(errors.New("the dead letter queue does not have all reports yet, or a finding is not stored"))
 }
 
 // Flush implements [connectors.ErrantFlusher].

@@ -72,7 +72,7 @@ func (p *Replay) Do(ctx context.Context, letters []*deadletter.Letter) ([]deadle
 	// Also when the time is over: what has become a letter again is not to do so twice.
 	fctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deadletter.ReplayFlushTimeout)
 	defer cancel()
-	if ferr := parts.DLQ.Flush(fctx); ferr != nil {
+	if ferr := errors.Join(parts.DLQ.Flush(fctx), p.Losses.AwaitLosses(fctx)); ferr != nil {
 		return out, errors.Join(err, ferr)
 	}
 	p.mu.Lock()

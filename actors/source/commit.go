@@ -26,7 +26,8 @@ func (r *sourceRun) recordCommitLoop() {
 				continue
 			}
 			// A plugin may delete a record that it has heard of.
-			if slices.Contains(f.batch.States, pipeline.Skipped) && r.lettersAreOut(r.run.Context()) != nil {
+			reported := !r.Losses.Stored() || slices.Contains(f.batch.States, pipeline.Skipped)
+			if reported && r.flushReports(r.run.Context()) != nil {
 				return // the task ends
 			}
 			if r.lease.Closed() || !r.lease.Allowed() {

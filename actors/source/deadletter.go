@@ -7,9 +7,9 @@ import (
 	"github.com/troupeio/troupe/actors/task"
 )
 
-// storeOffsets stores offsets once the dead letter queue has what was reported before them.
+// storeOffsets stores offsets once the losses and dead-letter records before them are stored.
 func (r *sourceRun) storeOffsets(ctx context.Context, offsets []PartitionOffset) error {
-	if err := r.lettersAreOut(ctx); err != nil {
+	if err := r.flushReports(ctx); err != nil {
 		return err
 	}
 	ctx, cancel := task.WhileLeased(ctx, r.Lease)
@@ -17,8 +17,11 @@ func (r *sourceRun) storeOffsets(ctx context.Context, offsets []PartitionOffset)
 	return r.Offsets.Put(ctx, offsets)
 }
 
-// lettersAreOut waits until the dead letter queue has what was reported.
-func (r *sourceRun) lettersAreOut(ctx context.Context) error {
+// flushReports waits until the reported losses are stored, and the dead letter queue has all reported records.
+func (r *sourceRun) flushReports(ctx context.Context) error {
+	if err := r.Losses.AwaitLosses(ctx); err != nil {
+		return err
+	}
 	dlq := r.parts.Load().DLQ
 	if dlq.Idle() {
 		return nil

@@ -65,7 +65,7 @@ func (p *Replay) Do(ctx context.Context, letters []*deadletter.Letter) ([]deadle
 	out := make([]deadletter.Outcome, n)
 	fctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deadletter.ReplayFlushTimeout)
 	defer cancel()
-	if ferr := parts.DLQ.Flush(fctx); ferr != nil {
+	if ferr := errors.Join(parts.DLQ.Flush(fctx), p.Losses.AwaitLosses(fctx)); ferr != nil {
 		return out, errors.Join(err, ferr)
 	}
 	became := map[pipeline.State]deadletter.Outcome{pipeline.Skipped: deadletter.Refused,

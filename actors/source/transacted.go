@@ -319,7 +319,7 @@ func (t *transacted) write(how boundary) (stored []PartitionOffset, err error) {
 			return nil, err
 		}
 	}
-	if err := t.src.lettersAreOut(t.life); err != nil {
+	if err := t.src.flushReports(t.life); err != nil {
 		return nil, err
 	}
 	stored = t.src.ledger.take(how == abortHere)

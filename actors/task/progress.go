@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // CallKind names a plugin call during which a task makes no progress.
@@ -64,6 +66,17 @@ func (p *Progress) Idle() bool {
 func (p *Progress) Check(otherwise string) {
 	p.checkCalls()
 	p.checkStall(otherwise)
+	p.checkFindings()
+}
+
+// checkFindings reports that offsets wait for a loss that cannot be stored.
+func (p *Progress) checkFindings() {
+	reason := ""
+	if err := p.run.common.Losses.Problem(); err != nil {
+		reason = "no offset is committed, because a finding about lost data cannot be stored: " + err.Error()
+	}
+	p.run.waits.SetWithAdvice(waitFindings, reason, time.Time{}, advice.Advice{Cause: advice.DataLoss,
+		Cures: []advice.Cure{advice.Outside("Let the worker write to the topic or file that the message names.")}})
 }
 
 func (p *Progress) checkCalls() {

@@ -65,6 +65,7 @@ const (
 	WaitKafka
 	WaitTransaction // the transaction coordinator
 	WaitDeadLetters // the dead letter queue
+	waitFindings    // a loss cannot be stored
 	waitThrottle
 	waitStalled // whatever the reason
 	WaitKinds

@@ -22,8 +22,8 @@ const (
 
 // addCapture adds the class that runs and the state of change data capture to a diagnosis that has its health.
 func (f *Facts) addCapture(e *cluster.Explanation) {
-	report := capture.Report{Log: f.Findings.Log}
-	warnings, known := f.Findings.Warnings, f.Findings.Log != nil
+	report := capture.Report{Log: f.Database.Log}
+	warnings, known := f.Database.Warnings, f.Database.Log != nil
 	for _, r := range f.Reports {
 		if c := r.Capture; c != nil {
 			report.Signals, report.Snapshot, known = c.Signals, c.Snapshot, true

@@ -22,7 +22,7 @@ func TestCapture(t *testing.T) {
 		taskIs("PAUSED", "")(f, r)
 	}
 	found := func(findings capture.Findings) change {
-		return func(f *Facts, _ *cluster.TaskReport) { f.Findings = findings }
+		return func(f *Facts, _ *cluster.TaskReport) { f.Database = findings }
 	}
 	noKey := []capture.Warning{{Message: "Table t has no key."}}
 	for _, row := range []struct {

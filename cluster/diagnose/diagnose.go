@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // Facts are the input of a diagnosis.
@@ -27,8 +28,11 @@ type Facts struct {
 	Reports     []cluster.TaskReport     // of the nodes that responded
 	Units       []cluster.UnitView       // empty without a cluster
 	DeadLetters *DeadLetters             // nil: it has no queue, or they are not counted yet
-	// Findings come from the database of a change data capture connector whose task does not report on it.
-	Findings capture.Findings
+	// Database comes from the database of a change data capture connector whose task does not report on it.
+	Database capture.Findings
+	// Losses and Dismissals are stored. Risks follow from the configuration; the reports have those of the tasks.
+	Losses, Risks []finding.Entry
+	Dismissals    []finding.Dismissal
 	// Events returns the connector's events, the latest last. It may be nil. Most diagnoses do not call it.
 	Events func() []cluster.Event
 
@@ -60,9 +64,13 @@ var states = []string{"FAILED", "RESTARTING", "UNASSIGNED", "STALLED", "WAITING"
 
 // Explain returns the diagnosis of a connector.
 func Explain(f Facts) cluster.Explanation {
+	findings := f.findings()
 	out := cluster.Explanation{Name: f.Name, Type: f.Kind, State: "RUNNING", Health: cluster.HealthRunning,
-		Cause: advice.None, Reasons: f.reasons(), Warnings: []cluster.Warning{},
-		Silent: append([]string{}, f.Cluster.Silent...)}
+		Cause: advice.None, Reasons: f.reasons(findings), Findings: findings, Dismissals: f.Dismissals,
+		Warnings: []cluster.Warning{}, Silent: append([]string{}, f.Cluster.Silent...)}
+	for _, e := range findings {
+		out.Warnings = append(out.Warnings, warningOf(e))
+	}
 	if d := f.DeadLetters; d != nil {
 		out.DeadLetters, out.DeadLettersCapped = new(d.Count), d.Capped
 	}
@@ -90,7 +98,7 @@ func rank(health string) int { return slices.Index(cluster.HealthOrder, health) 
 func healthy(health string) bool { return rank(health) >= rank(cluster.HealthStopped) }
 
 // reasons returns the connector's problems, the worst first.
-func (f *Facts) reasons() []cluster.Reason {
+func (f *Facts) reasons(findings []finding.Entry) []cluster.Reason {
 	out := []cluster.Reason{}
 	add := func(r *cluster.Reason) {
 		if r != nil {
@@ -114,6 +122,7 @@ func (f *Facts) reasons() []cluster.Reason {
 		add(f.skipping())
 		add(f.filtering())
 	}
+	add(incomplete(findings))
 	slices.SortStableFunc(out, func(a, b cluster.Reason) int { return rank(a.Health) - rank(b.Health) })
 	return out
 }

@@ -42,7 +42,8 @@ func (in *Inspector) ExplainAll(ctx context.Context, reports []cluster.TaskRepor
 	s := in.o.Configs.Snapshot()
 	in.letterCounts.retain(s.Contains)
 	in.failedLags.retain(s.Contains)
-	in.findings.retain(s.Contains)
+	in.databases.retain(s.Contains)
+	in.risks.retain(s.Contains)
 	return in.diagnose(ctx, s, s.Connectors(), reports, silent, countWaitAll)
 }
 
@@ -75,7 +76,7 @@ func (in *Inspector) diagnose(ctx context.Context, s *store.Snapshot, names []st
 	await(ctx, countWait, counts...)
 	out := make(map[string]*cluster.Explanation, len(names))
 	for _, f := range facts {
-		f.DeadLetters, f.Findings = in.countedLetters(s, f.Name), in.examinedDatabase(s, f.Name, f.Reports)
+		f.DeadLetters, f.Database = in.countedLetters(s, f.Name), in.examinedDatabase(s, f.Name, f.Reports)
 		out[f.Name] = new(diagnose.Explain(f))
 	}
 	return out, nil
@@ -91,6 +92,8 @@ func (in *Inspector) facts(ctx context.Context, s *store.Snapshot, name string) 
 		f.Changed = at
 	}
 	f.Target, _ = s.TargetState(name)
+	f.Losses, f.Dismissals = in.o.Findings.Of(name)
+	f.Risks = in.risks.of(in.o.Plugins, s, name)
 	if status, err := in.o.Herder.Status(ctx, name); err == nil {
 		f.Status = &status
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/troupeio/troupe/cluster/store"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // Options configure an [Inspector].
@@ -29,6 +30,7 @@ type Options struct {
 	Configs  store.Configs
 	Offsets  store.Offsets
 	History  *store.Events
+	Findings *finding.Keeper
 	Plugins  *plugins.Catalog
 	Local    Local
 	Series   *series.Store
@@ -80,9 +82,10 @@ type Inspector struct {
 
 	letterCounts *survey[letterCount]          // by connector
 	failedLags   *survey[cluster.ConnectorLag] // by connector
-	findings     *survey[findings]             // by connector
+	databases    *survey[examination]          // by connector
 	othersLinks  *survey[[]cluster.BrokenLink] // has one key
 	ownLinks     links
+	risks        configRisks
 }
 
 var _ cluster.Watcher = (*Inspector)(nil)
@@ -90,13 +93,13 @@ var _ cluster.Watcher = (*Inspector)(nil)
 // New returns an inspector. The caller closes it.
 func New(o Options) *Inspector {
 	return &Inspector{o: o, letterCounts: newSurvey[letterCount](), failedLags: newSurvey[cluster.ConnectorLag](),
-		findings: newSurvey[findings](), othersLinks: newSurvey[[]cluster.BrokenLink]()}
+		databases: newSurvey[examination](), othersLinks: newSurvey[[]cluster.BrokenLink]()}
 }
 
 // Close ends the measurements that run in the background.
 func (in *Inspector) Close() {
 	in.letterCounts.close()
 	in.failedLags.close()
-	in.findings.close()
+	in.databases.close()
 	in.othersLinks.close()
 }

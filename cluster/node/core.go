@@ -74,6 +74,9 @@ func (n *Node) Start(ctx context.Context) (_ *Core, err error) {
 	if err := n.newStores(c, client); err != nil {
 		return nil, err
 	}
+	if err := n.newFindings(c); err != nil {
+		return nil, err
+	}
 	c.history = n.newHistory(c, client)
 	recorder := status.New(status.Options{WorkerID: n.Worker, Configs: c.stores.configs, Statuses: c.stores.statuses,
 		History: c.stores.history, Plugins: n.Plugins, TopicTracking: n.Settings.TopicTracking, Changed: n.changed()})
@@ -155,7 +158,7 @@ func (n *Node) services(c *Core, l local) cluster.Services {
 	o := inspect.Options{Node: n.Worker, WorkerID: n.Worker, Herder: c.herder, Configs: c.stores.configs,
 		Offsets: c.stores.offsets, History: c.stores.history, Plugins: n.Plugins, Local: l,
 		Log: n.Logs.Logger(telemetry.LogHerder)}
-	o.Series, o.Revisions = n.series, c.history
+	o.Series, o.Revisions, o.Findings = n.series, c.history, c.stores.findings
 	if k := c.member; k != nil {
 		o.Node, o.Cluster, o.Peers, o.SeriesPeers = k.who.id, k.co, k.peers, k.peers
 		s.Nodes, s.Keys = nodes{k.co, c.herder}, k.keys
@@ -197,7 +200,7 @@ func (n *Node) workerConfig(core *Core, listener worker.Listener) worker.Config 
 		return spillDir(s.Props, n.Log)
 	})
 	c.TaskCreated = core.sampler.Add
-	c.ProtectedTopics = n.ProtectedTopics
+	c.ProtectedTopics, c.Findings = n.ProtectedTopics, core.stores.findings
 	if k := core.member; k != nil {
 		c.Lease, c.LeaseCause = k.co.Gate, k.co.Lease().Cause
 		c.CanReadTypedLetters, c.CanShareDirectories = k.canReadTypedLetters, k.canShareDirectories

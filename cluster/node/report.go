@@ -93,6 +93,11 @@ func (h local) report(t *worker.TaskInfo, now time.Time) cluster.TaskReport {
 		r.ClassNote = h.hide(parts.ClassNote)
 	}
 	r.Capture = h.captureReport(t)
+	if published := m.Published.Load(); published != nil {
+		for _, risk := range published.Risks.List() {
+			r.Risks = append(r.Risks, risk.Hide(h.hide))
+		}
+	}
 	return r
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/troupeio/troupe/cluster/group"
 	"github.com/troupeio/troupe/cluster/store"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 	"github.com/troupeio/troupe/internal/retry"
 )
@@ -32,6 +33,7 @@ type stores struct {
 	statuses store.Statuses
 	writes   *store.WriteQueue
 	history  *store.Events
+	findings *finding.Keeper
 	topics   *topicStores // nil on a standalone worker
 }
 

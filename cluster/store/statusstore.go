@@ -23,7 +23,8 @@ import (
 // tried again until it is superseded. Stop ends it.
 type StatusStore struct {
 	*statusTable
-	log *topicLog
+	log      *topicLog
+	findings findingSink // set before the logs start
 
 	mu      sync.Mutex // taken before the table's
 	writes  map[statusKey]*statusWrite
@@ -362,6 +363,9 @@ func aboutRecord(err error) bool {
 func (s *StatusStore) records(recs []*kgo.Record) {
 	var again []statusKey
 	for _, r := range recs {
+		if s.findings.apply(string(r.Key), r.Value, r.Timestamp, causeOfRecord(r)) {
+			continue
+		}
 		var epoch *int64
 		if e, ok := EpochOf(r); ok {
 			epoch = &e

@@ -67,6 +67,7 @@ const (
 
 	ActionSnapshot     Action = "snapshot"      // start an incremental snapshot of Tables
 	ActionResetOffsets Action = "reset_offsets" // stop the connector, reset its offsets and resume it
+	ActionDismiss      Action = "dismiss"       // dismiss the finding with the ID Finding
 )
 
 // Cure is one way to fix a problem. Following it must not lose or garble records.
@@ -78,6 +79,7 @@ type Cure struct {
 	Unset    []string          `json:"unset,omitempty"`
 	Edit     []string          `json:"edit,omitempty"`
 	Tables   []string          `json:"tables,omitempty"`
+	Finding  string            `json:"finding,omitempty"`
 }
 
 // Hide returns c without the secrets that hide removes. The user must supply the settings that would contain one.

@@ -17,7 +17,7 @@ import (
 	"github.com/troupeio/troupe/internal/errtext"
 )
 
-// Kind says whether a finding has happened or may happen.
+// Kind shows whether a finding has happened or may happen.
 type Kind string
 
 // The kinds of findings.
@@ -127,18 +127,20 @@ func overflow(n int64, at time.Time) connectors.Finding {
 // Select returns the findings to display: the losses before the risks and the oldest first, each once, without the
 // dismissed ones, and at most [Max] followed by a count of the others.
 func Select(all []Entry, dismissals []Dismissal) []Entry {
-	hidden := make(map[string]bool)
+	dismissed, seen := make(map[string]bool), make(map[string]bool)
 	for _, d := range dismissals {
-		hidden[d.ID] = true
+		dismissed[d.ID] = true
 	}
 	all = slices.Clone(all)
-	slices.SortStableFunc(all, func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), a.First.Compare(b.First)) })
+	slices.SortStableFunc(all, func(a, b Entry) int {
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), a.First.Compare(b.First))
+	})
 	out, more := []Entry{}, NewEntry(Risk, overflow(0, time.Time{}))
 	for _, e := range all {
-		if hidden[e.ID] || hidden[e.Code] {
+		if seen[e.ID] || e.Code != MoreFindings && (dismissed[e.ID] || dismissed[e.Code]) {
 			continue
 		}
-		hidden[e.ID] = true
+		seen[e.ID] = true
 		if e.Code != MoreFindings && len(out) < Max {
 			out = append(out, e)
 			continue
@@ -151,7 +153,7 @@ func Select(all []Entry, dismissals []Dismissal) []Entry {
 		}
 		more.Count += e.Count
 	}
-	if more.Count > 0 && (more.Kind == Loss || !slices.ContainsFunc(dismissals, func(d Dismissal) bool { return d.ID == more.ID })) {
+	if more.Count > 0 && (more.Kind == Loss || !dismissed[more.ID] && !dismissed[MoreFindings]) {
 		out = append(out, more)
 	}
 	return out

@@ -147,9 +147,13 @@ func (k *Keeper) Dismiss(ctx context.Context, connector string, ids []string, al
 	return k.put(ctx, records)
 }
 
-// Undismiss removes a dismissal, so that later findings appear again.
-func (k *Keeper) Undismiss(ctx context.Context, connector, id string) error {
-	return k.put(ctx, []Record{dismissalRecord(connector, id, nil)})
+// Undismiss removes dismissals, so that later findings appear again.
+func (k *Keeper) Undismiss(ctx context.Context, connector string, dismissals []Dismissal) error {
+	var records []Record
+	for _, d := range dismissals {
+		records = append(records, dismissalRecord(connector, d.ID, nil))
+	}
+	return k.put(ctx, records)
 }
 
 // importedTask is the task number of the losses that come from a backup.

@@ -71,7 +71,7 @@ func (l *ledger) losses() []Entry {
 func (l *ledger) dismissed(id, code string) bool {
 	_, bySubject := l.dismissals[id]
 	_, byCode := l.dismissals[code]
-	return bySubject || byCode
+	return (bySubject || byCode) && code != MoreFindings // a dismissal of further risks hides no loss
 }
 
 // openIDs returns the IDs of the open losses, without [MoreFindings].

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// findingsRefresh is how often the database of a connector without a reporting task is examined.
-	findingsRefresh = time.Minute
-	// findingsExpiry is the age at which the result is unknown again.
-	findingsExpiry = 5 * time.Minute
+	// databaseRefresh is how often the database of a connector without a reporting task is examined.
+	databaseRefresh = time.Minute
+	// databaseExpiry is the age at which the result is unknown again.
+	databaseExpiry = 5 * time.Minute
 )
 
-// findings is the result of examining a connector's database.
-type findings struct {
+// examination is the result of examining a connector's database.
+type examination struct {
 	capture.Findings
 	config int64 // offset of the configuration that was used
 }
@@ -37,14 +37,14 @@ func (in *Inspector) examineDatabase(s *store.Snapshot, name string, reports []c
 		return nil
 	}
 	at := s.ConfigOffset(name)
-	return in.findings.refresh(name,
-		func(last findings, age time.Duration) bool { return last.config != at || age >= findingsRefresh },
-		func(ctx context.Context, _ findings) (findings, error) {
+	return in.databases.refresh(name,
+		func(last examination, age time.Duration) bool { return last.config != at || age >= databaseRefresh },
+		func(ctx context.Context, _ examination) (examination, error) {
 			found, err := in.inspectDatabase(ctx, name, s.Config(name))
 			if err != nil { // kept as an empty result, because frequent failed logins can lock an account
 				in.o.Log.Debug("examining the connector's database failed", "connector", name, "err", err)
 			}
-			return findings{found, at}, nil
+			return examination{found, at}, nil
 		})
 }
 
@@ -63,8 +63,8 @@ func (in *Inspector) inspectDatabase(ctx context.Context, name string,
 
 // examinedDatabase returns the last result of [Inspector.examineDatabase], unless it is outdated.
 func (in *Inspector) examinedDatabase(s *store.Snapshot, name string, reports []cluster.TaskReport) capture.Findings {
-	found, age, ok := in.findings.get(name)
-	if !ok || age >= findingsExpiry || found.config != s.ConfigOffset(name) || reportsLog(reports) {
+	found, age, ok := in.databases.get(name)
+	if !ok || age >= databaseExpiry || found.config != s.ConfigOffset(name) || reportsLog(reports) {
 		return capture.Findings{}
 	}
 	return found.Findings

@@ -1,0 +1,49 @@
+package diagnose
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/troupeio/troupe/cluster"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
+)
+
+// findings returns the losses and risks to display.
+func (f *Facts) findings() []finding.Entry {
+	all := slices.Concat(f.Losses, f.Risks)
+	for _, r := range f.Reports {
+		all = append(all, r.Risks...)
+	}
+	return finding.Select(all, f.Dismissals)
+}
+
+// incomplete returns the reason for a connector that has lost or changed data, or nil. It names the oldest loss.
+func incomplete(findings []finding.Entry) *cluster.Reason {
+	losses := slices.DeleteFunc(slices.Clone(findings), func(e finding.Entry) bool { return e.Kind != finding.Loss })
+	if len(losses) == 0 {
+		return nil
+	}
+	first := losses[0]
+	r := &cluster.Reason{State: "RUNNING", Health: cluster.HealthIncomplete, Cause: advice.DataLoss,
+		Since: &first.First, What: finding.Sentence(first.Finding)}
+	if len(losses) > 1 {
+		r.What += fmt.Sprintf(" The connector has %d losses in all.", len(losses))
+	}
+	if first.Cure.Text != "" {
+		r.Cures = append(r.Cures, first.Cure)
+	}
+	r.Cures = append(r.Cures, advice.Cure{Action: advice.ActionDismiss, Finding: first.ID,
+		Text: "Once the data is repaired, or if it is not needed, dismiss the finding."})
+	return r
+}
+
+// warningOf returns a finding in the form that clients of the member warnings know.
+func warningOf(e finding.Entry) cluster.Warning {
+	w := cluster.Warning{Message: finding.Line(e.Finding), Finding: e.ID}
+	if settings := slices.Concat(slices.Sorted(maps.Keys(e.Cure.Settings)), e.Cure.Edit); len(settings) > 0 {
+		w.Setting = settings[0]
+	}
+	return w
+}
