@@ -94,15 +94,3 @@ func TestStays(t *testing.T) {
 		t.Errorf("%d units of others changed, want the 2 that are gone", got)
 	}
 }
-
-func TestQuantile(t *testing.T) {
-	times := []float64{3, 1, 2, 4}
-	for share, want := range map[float64]float64{0.5: 2, 0.75: 3, 0.99: 4, 1: 4, 0: 1} {
-		if got := quantile(times, share); got != want {
-			t.Errorf("quantile(%v) = %v, want %v", share, got, want)
-		}
-	}
-	if got := quantile(nil, 0.5); !math.IsNaN(got) {
-		t.Errorf("nothing has a median of %v", got)
-	}
-}

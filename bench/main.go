@@ -13,7 +13,7 @@
 //	                                        compares two builds; writes no results
 //	go run ./bench -rows broker-kill,broker-hang
 //	                                        one broker of three fails
-//	go run ./bench -rows failover,failover-tuned,join,connectors-3,rest-latency
+//	go run ./bench -rows failover,failover-tuned,join,connectors-3
 //	                                        clusters of three workers
 //	go run ./bench -rows false-alarms -minutes 30
 //	                                        an hour, in which nothing should happen
@@ -39,12 +39,11 @@
 //
 // The rows for S3, search and HTTP run beside Confluent's S3 and Elasticsearch sinks and Aiven's HTTP sink where
 // TROUPE_S3_CONNECTOR, TROUPE_ELASTICSEARCH_CONNECTOR and TROUPE_HTTP_CONNECTOR name folders with their jars.
-// TROUPE_BENCH_PROFILES names a folder for the CPU profiles of s3-task and http-task.
 //
-//	go run ./bench -rows s3-json,s3-gzip,s3-avro,s3-parquet,search,http,s3-task,http-task,s3-memory,http-memory
+//	go run ./bench -rows s3-json,s3-gzip,s3-avro,s3-parquet,search,http,s3-memory,http-memory
 //
-// It drives built programs; the rows watched and classes alone measure within this
-// process. The row classes drives Kafka Connect's classes with bench/java/Classes.java,
+// It drives built programs; only the row classes measures within this
+// process. It drives Kafka Connect's classes with bench/java/Classes.java,
 // on the same records and settings (bench/java/classes.json); it needs a JDK.
 package main
 
@@ -75,7 +74,7 @@ const (
 type settings struct {
 	lines    int
 	reps     int
-	trials   int // of the rows that repeat inside; 0 is their own number
+	trials   int // kills in the failover rows; 0 is their own number
 	many     int // connectors of connectors-3 and of scale; 0 is their own number
 	minutes  int // of each of the two times of false-alarms; 0 is its own number
 	quick    bool
@@ -92,13 +91,6 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == bareCommand {
 		os.Exit(bareMain(os.Args[2:]))
 	}
-	if len(os.Args) > 1 && os.Args[1] == aloneCommand {
-		if err := aloneMain(os.Args[2:]); err != nil {
-			fmt.Fprintln(os.Stderr, "bench:", err)
-			os.Exit(1)
-		}
-		return
-	}
 	os.Exit(run())
 }
 
@@ -107,7 +99,7 @@ func run() int {
 	var rowList, armList string
 	flag.IntVar(&s.lines, "n", defaultLines, "lines of 95 bytes to move")
 	flag.IntVar(&s.reps, "reps", defaultReps, "repetitions of each row")
-	flag.IntVar(&s.trials, "trials", 0, "repetitions within the rows that repeat inside: kills of failover, writes of rest-latency, rounds of watched; 0 is their own number")
+	flag.IntVar(&s.trials, "trials", 0, "kills in the failover rows; 0 is their own number")
 	flag.IntVar(&s.many, "connectors", 0, "connectors of the rows connectors-3 and scale; 0 is their own number, 200 and 2000")
 	flag.IntVar(&s.minutes, "minutes", 0, "how long false-alarms watches without a fault, and again with stalls; 0 is its own number, 30; for more than that set -timeout")
 	flag.BoolVar(&s.quick, "quick", false, "100,000 lines, once: checks what arrives, writes no results")

@@ -39,24 +39,23 @@ type sinkJob struct {
 	jars       string // the variable that names the Java connector
 	config     func(url string, records int) map[string]string
 	serve      func() destination
-	bare       bareWriter
 }
 
 var (
 	s3Jobs = []*sinkJob{
-		s3Job("json", "JSON", "json.JsonFormat", "none", bareJSON),
-		s3Job("gzip", "JSON with gzip", "json.JsonFormat", "gzip", bareGzip()),
-		s3Job("avro", "Avro", "avro.AvroFormat", "none", bareAvro),
-		s3Job("parquet", "Parquet", "parquet.ParquetFormat", "none", bareParquet()),
+		s3Job("json", "JSON", "json.JsonFormat", "none"),
+		s3Job("gzip", "JSON with gzip", "json.JsonFormat", "gzip"),
+		s3Job("avro", "Avro", "avro.AvroFormat", "none"),
+		s3Job("parquet", "Parquet", "parquet.ParquetFormat", "none"),
 	}
 	httpJobs = []*sinkJob{
 		{key: "search", title: "Elasticsearch, bulks", fewer: fewerRows, jars: searchConnector, serve: serveHTTP,
-			bare: bareBulks, config: func(url string, _ int) map[string]string {
+			config: func(url string, _ int) map[string]string {
 				return map[string]string{"connector.class": "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector",
 					"connection.url": url, "key.ignore": "true", "schema.ignore": "true", "linger.ms": "100"}
 			}},
 		{key: "http", title: "HTTP, one POST a record", fewer: 100, jars: httpConnector, serve: serveHTTP,
-			bare: barePosts, config: func(url string, _ int) map[string]string {
+			config: func(url string, _ int) map[string]string {
 				return map[string]string{"connector.class": "io.aiven.kafka.connect.http.HttpSinkConnector",
 					"http.url": url + postPath, "http.authorization.type": "none"}
 			}},
@@ -64,9 +63,9 @@ var (
 	sinkJobs = slices.Concat(s3Jobs, httpJobs)
 )
 
-func s3Job(key, title, format, compression string, encode objectEncoder) *sinkJob {
+func s3Job(key, title, format, compression string) *sinkJob {
 	return &sinkJob{key: "s3-" + key, title: "S3, " + title, fewer: fewerRows, jars: s3Connector, serve: serveS3,
-		bare: bareObjects(encode), config: func(url string, records int) map[string]string {
+		config: func(url string, records int) map[string]string {
 			return map[string]string{"connector.class": "io.confluent.connect.s3.S3SinkConnector",
 				"storage.class": "io.confluent.connect.s3.storage.S3Storage",
 				"format.class":  "io.confluent.connect.s3.format." + format, "s3.compression.type": compression,
@@ -86,7 +85,6 @@ func sinkRows() (all []row) {
 		all = append(all, row{key: j.key, title: "topic → " + j.title, metrics: figures, run: j.inWorker(), note: sinkNote})
 	}
 	return append(all,
-		taskRow("s3-task", "S3 sink", s3Jobs, 1.5), taskRow("http-task", "search and HTTP sinks", httpJobs, 2),
 		memoryRow("s3-memory", "1,000 partitions, each with an open object", 150, manyOpenObjects, s3Jobs[1], s3Jobs[3]),
 		memoryRow("http-memory", "a backlog, with an outage of 10 s", 50, throughOutage, httpJobs...))
 }
