@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/troupeio/troupe/internal/testrig/watch"
 )
 
 // load is what a cluster runs: file sources of one task each, and file sinks whose
@@ -32,6 +35,8 @@ const (
 	clusterNodes = 3
 )
 
+var streamPace = watch.Pace{Write: 50 * time.Millisecond, Read: 5 * time.Millisecond}
+
 // nodes is a cluster of workers of one arm that runs a load.
 type nodes struct {
 	e          *env
@@ -39,7 +44,7 @@ type nodes struct {
 	props      map[string]string
 	load       load
 	workers    []*worker // in the order in which they joined
-	*streams
+	*watch.Streams
 }
 
 // startEmpty starts the workers one after the other and returns when they are one
@@ -79,7 +84,7 @@ func (e *env) startNodes(ctx context.Context, arm string, props map[string]strin
 	if err != nil {
 		return nil, err
 	}
-	if c.streams, err = startStreams(ctx, e.addr, all); err != nil {
+	if c.Streams, err = watch.StartStreams(e.addr, all, streamPace); err != nil {
 		return nil, err
 	}
 	names := make([]string, 0, len(configs))
@@ -119,8 +124,8 @@ func (c *nodes) together(ctx context.Context) error {
 }
 
 // plan makes the topics, the streams and the connectors' configurations.
-func (c *nodes) plan(ctx context.Context) ([]*stream, map[string]map[string]string, error) {
-	var all []*stream
+func (c *nodes) plan(ctx context.Context) ([]*watch.Stream, map[string]map[string]string, error) {
+	var all []*watch.Stream
 	configs := map[string]map[string]string{}
 	topic := func(name string, partitions int) error {
 		if _, err := c.e.admin.CreateTopic(ctx, int32(partitions), 1, nil, name); err != nil {
@@ -129,22 +134,22 @@ func (c *nodes) plan(ctx context.Context) ([]*stream, map[string]map[string]stri
 		return nil
 	}
 	for range c.load.sources {
-		s := &stream{connector: c.e.name("source"), topic: c.e.name("topic"), source: true}
-		s.file = filepath.Join(c.e.dir, s.connector+".in")
-		if err := topic(s.topic, 1); err != nil {
+		s := &watch.Stream{Connector: c.e.name("source"), Topic: c.e.name("topic"), Source: true}
+		s.File = filepath.Join(c.e.dir, s.Connector+".in")
+		if err := topic(s.Topic, 1); err != nil {
 			return nil, nil, err
 		}
 		all = append(all, s)
-		configs[s.connector] = fileSource(s.file, s.topic)
+		configs[s.Connector] = fileSource(s.File, s.Topic)
 	}
 	for range c.load.sinks {
 		name, from := c.e.name("sink"), c.e.name("topic")
 		if err := topic(from, c.load.sinkTasks); err != nil {
 			return nil, nil, err
 		}
-		file := sinkFile(c.e.dir, name)
+		file := filepath.Join(c.e.dir, name+".out")
 		for p := range c.load.sinkTasks {
-			all = append(all, &stream{connector: name, topic: from, file: file, partition: int32(p)})
+			all = append(all, &watch.Stream{Connector: name, Topic: from, File: file, Partition: int32(p)})
 		}
 		configs[name] = fileSink(file, from)
 		configs[name]["tasks.max"] = strconv.Itoa(c.load.sinkTasks)
@@ -202,18 +207,34 @@ func (c *nodes) close() {
 		ends.Go(w.close)
 	}
 	ends.Wait()
-	if c.streams == nil {
+	if c.Streams == nil {
 		return
 	}
-	c.streams.close()
+	c.Streams.Close()
 	gone := ""
-	for _, s := range c.all {
-		if s.topic != gone {
-			c.e.deleteTopic(s.topic)
-			gone = s.topic
+	for _, s := range c.All {
+		if s.Topic != gone {
+			c.e.deleteTopic(s.Topic)
+			gone = s.Topic
 		}
 	}
 }
+
+// waitNew waits until a new line has arrived in each of the streams, and returns the times since begin.
+func (c *nodes) waitNew(ctx context.Context, of []*watch.Stream, begin time.Time) ([]time.Duration, error) {
+	for {
+		took, missing, err := c.FirstNew(of, begin)
+		if err != nil || len(missing) == 0 {
+			return took, err
+		}
+		if err := pause(ctx, countEvery); err != nil {
+			return nil, fmt.Errorf("%d of %d streams have nothing new, among them %s: %w",
+				len(missing), len(of), missing[0], err)
+		}
+	}
+}
+
+func (c *nodes) longestGap() time.Duration { return slices.Max(slices.Collect(maps.Values(c.Gaps()))) }
 
 // unitKey is a task, or with task -1 a connector's instance.
 type unitKey struct {
@@ -230,7 +251,7 @@ func (k unitKey) String() string {
 
 // statuses are those of all connectors' instances and tasks, none during a rebalance
 // that does not answer. What has FAILED is an error.
-func (c *nodes) statuses(ctx context.Context) (map[unitKey]place, error) {
+func (c *nodes) statuses(ctx context.Context) (map[unitKey]watch.Instance, error) {
 	code, answer, err := c.workers[0].do(ctx, http.MethodGet, "/connectors?expand=status", nil)
 	if err != nil {
 		return nil, err
@@ -238,13 +259,13 @@ func (c *nodes) statuses(ctx context.Context) (map[unitKey]place, error) {
 	if code != http.StatusOK {
 		return nil, nil // a rebalance
 	}
-	var all map[string]struct{ Status status }
+	var all map[string]struct{ Status watch.Status }
 	if err := json.Unmarshal(answer, &all); err != nil {
 		return nil, fmt.Errorf("reading the status of all connectors: %w", err)
 	}
-	out := map[unitKey]place{}
+	out := map[unitKey]watch.Instance{}
 	for name, s := range all {
-		if err := s.Status.failure(); err != nil {
+		if err := s.Status.Failure(); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		out[unitKey{name, -1}] = s.Status.Connector
@@ -282,11 +303,11 @@ func (c *nodes) counts(owners map[unitKey]int) []int {
 
 // of are the streams that the tasks of a worker move. Which partition is whose is
 // asked of the sinks' groups: a member's client.id ends in its task's number.
-func (c *nodes) of(ctx context.Context, worker int, owners map[unitKey]int) ([]*stream, error) {
+func (c *nodes) of(ctx context.Context, worker int, owners map[unitKey]int) ([]*watch.Stream, error) {
 	var groups []string
-	for _, s := range c.all {
-		if !s.source && s.partition == 0 {
-			groups = append(groups, "connect-"+s.connector)
+	for _, s := range c.All {
+		if !s.Source && s.Partition == 0 {
+			groups = append(groups, "connect-"+s.Connector)
 		}
 	}
 	described, err := c.e.admin.DescribeGroups(ctx, groups...)
@@ -315,16 +336,16 @@ func (c *nodes) of(ctx context.Context, worker int, owners map[unitKey]int) ([]*
 			}
 		}
 	}
-	var out []*stream
-	for _, s := range c.all {
+	var out []*watch.Stream
+	for _, s := range c.All {
 		task := 0
-		if !s.source {
+		if !s.Source {
 			var ok bool
-			if task, ok = holder[partition{s.topic, s.partition}]; !ok {
-				return nil, fmt.Errorf("partition %d of %s is nobody's", s.partition, s.topic)
+			if task, ok = holder[partition{s.Topic, s.Partition}]; !ok {
+				return nil, fmt.Errorf("partition %d of %s is nobody's", s.Partition, s.Topic)
 			}
 		}
-		if at, ok := owners[unitKey{s.connector, task}]; ok && at == worker {
+		if at, ok := owners[unitKey{s.Connector, task}]; ok && at == worker {
 			out = append(out, s)
 		}
 	}

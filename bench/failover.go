@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"github.com/troupeio/troupe/internal/testrig/watch"
 )
 
 const (
@@ -104,7 +106,7 @@ func failover(props map[string]string) func(context.Context, *env, string) (metr
 				t := d.Seconds()
 				slowest = max(slowest, t)
 				tasks = append(tasks, t)
-				if one.dead[i].source {
+				if one.dead[i].Source {
 					sources = append(sources, t)
 				} else {
 					sinks = append(sinks, t)
@@ -116,7 +118,7 @@ func failover(props map[string]string) func(context.Context, *env, string) (metr
 			}
 			fmt.Printf("  kill %d of %d: %s\n", k+1, kills, one)
 		}
-		if err := c.complete(); err != nil {
+		if err := c.Lost(); err != nil {
 			return nil, err
 		}
 		m["median"], _, m["worst"], _ = spread(worst)
@@ -160,7 +162,7 @@ func seconds(v []time.Duration) []float64 {
 // killed is what is known of a kill.
 type killed struct {
 	worker string // which one, in words
-	dead   []*stream
+	dead   []*watch.Stream
 	took   []time.Duration // until each of them was back
 	whole  time.Duration   // from the start of the worker again until the cluster was whole
 	spread []int           // the tasks that each worker had before
@@ -206,14 +208,14 @@ func (c *nodes) kill(ctx context.Context, victim int) (k killed, err error) {
 	defer cancel()
 	begin := time.Now()
 	c.workers[victim].proc.Kill()
-	c.markNow() // what was written before could have come from the dead
-	if k.took, err = c.wait(one, k.dead, begin); err != nil {
+	c.Mark() // what was written before could have come from the dead
+	if k.took, err = c.waitNew(one, k.dead, begin); err != nil {
 		return k, fmt.Errorf("waiting for the others to take over: %w; the end of one's log:\n%s", err, witness.proc.Tail(10))
 	}
 	if err := pause(ctx, time.Until(begin.Add(flowAfter))); err != nil {
 		return k, err
 	}
-	flow, calm := c.flow(k.dead), begin.Add(-flowBefore)
+	flow, calm := c.Arrivals(k.dead), begin.Add(-flowBefore)
 	average := float64(countIn(flow, calm, begin)) / flowBefore.Seconds()
 	k.before, k.others = worstSecond(flow, calm, begin, average), worstSecond(flow, begin, time.Now(), average)
 	if c.arm == armTroupe {
@@ -244,7 +246,7 @@ func runJoin(ctx context.Context, e *env, arm string) (metrics, error) {
 		return nil, err
 	}
 	defer c.close()
-	c.gapsNow()
+	c.ResetGaps()
 	begin := time.Now()
 	if err := c.join(ctx); err != nil {
 		return nil, err
@@ -254,5 +256,5 @@ func runJoin(ctx context.Context, e *env, arm string) (metrics, error) {
 	if err != nil {
 		return nil, err
 	}
-	return metrics{"ready": ready.Seconds(), "share": since.Sub(begin).Seconds(), "gap": c.longestGap().Seconds()}, c.complete()
+	return metrics{"ready": ready.Seconds(), "share": since.Sub(begin).Seconds(), "gap": c.longestGap().Seconds()}, c.Lost()
 }

@@ -77,7 +77,7 @@ func runFalseAlarms(ctx context.Context, e *env, arm string) (metrics, error) {
 	if err != nil {
 		return nil, fmt.Errorf("with stalls: %w", err)
 	}
-	return m, c.complete()
+	return m, c.Lost()
 }
 
 // alarmTime is how long each of the two times is.
@@ -136,19 +136,19 @@ func (c *nodes) alarms(ctx context.Context, key string, m metrics, meanwhile fun
 	if err != nil {
 		return err
 	}
-	c.recordNow()
-	c.markNow()
-	c.gapsNow()
+	c.ResetHistory()
+	c.Mark()
+	c.ResetGaps()
 	begin := time.Now()
 	if err := meanwhile(); err != nil {
 		return err
 	}
 	end := time.Now()
-	if _, err := c.wait(ctx, c.all, end); err != nil {
+	if _, err := c.waitNew(ctx, c.All, end); err != nil {
 		return err
 	}
-	flow := c.flow(nil)
-	again, which := c.again()
+	flow := c.Arrivals(nil)
+	again, which := c.NewDuplicates()
 	if again > 0 {
 		fmt.Println("  " + which)
 	}

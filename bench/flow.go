@@ -12,29 +12,6 @@ const (
 	flowStep = 50 * time.Millisecond
 )
 
-// recordNow forgets when records came before now.
-func (t *streams) recordNow() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, s := range t.all {
-		s.times = nil
-	}
-}
-
-// flow is when records came in all streams but some, in order.
-func (t *streams) flow(without []*stream) []time.Time {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	var all []time.Time
-	for _, s := range t.all {
-		if !slices.Contains(without, s) {
-			all = append(all, s.times...)
-		}
-	}
-	slices.SortFunc(all, time.Time.Compare)
-	return all
-}
-
 // countIn is how many of the times, which are in order, are in [from, to).
 func countIn(times []time.Time, from, to time.Time) int {
 	at := func(t time.Time) int {

@@ -44,25 +44,6 @@ func TestWorstSecond(t *testing.T) {
 	}
 }
 
-// TestFlow holds that a line that comes again is not a record more, and that the
-// streams of the dead do not count.
-func TestFlow(t *testing.T) {
-	lives, dead := &stream{connector: "a"}, &stream{connector: "b"}
-	all := &streams{all: []*stream{lives, dead}}
-	now := time.Now()
-	for i := range int64(5) {
-		lives.came(i, now)
-		dead.came(i, now)
-	}
-	all.recordNow()
-	lives.came(4, now)
-	lives.came(5, now.Add(time.Second))
-	dead.came(5, now)
-	if got := all.flow([]*stream{dead}); len(got) != 1 || !got[0].Equal(now.Add(time.Second)) {
-		t.Errorf("got %v", got)
-	}
-}
-
 func TestStays(t *testing.T) {
 	text := func(state string, epochOfB int) string {
 		return fmt.Sprintf(`{"leader":"n1","units":[{"connector":"a","node":"n1","epoch":3,"state":"assigned"},

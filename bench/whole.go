@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/troupeio/troupe/internal/testrig/watch"
 )
 
 const (
@@ -49,23 +51,23 @@ func (c *nodes) whole(ctx context.Context) (since time.Time, err error) {
 		case was == nil || !maps.Equal(is, was):
 			was, since, recorded, problem = is, at, false, "it has not settled"
 		case !recorded && at.Sub(since) >= settle:
-			c.recordNow()
-			c.markNow()
+			c.ResetHistory()
+			c.Mark()
 			recorded, problem = true, "it is watched"
 		case !recorded:
 			problem = "it has not settled"
 		default:
-			_, missing, err := c.look(c.all, at)
+			_, missing, err := c.FirstNew(c.All, at)
 			if err != nil {
 				return since, err
 			}
 			switch {
 			case len(missing) > 0:
-				problem = fmt.Sprintf("all tasks are RUNNING, but %d of %d streams have nothing new, among them %s", len(missing), len(c.all), missing[0])
+				problem = fmt.Sprintf("all tasks are RUNNING, but %d of %d streams have nothing new, among them %s", len(missing), len(c.All), missing[0])
 			case at.Sub(since) < settle+flowBefore:
 				problem = "it is watched"
 			default:
-				if n, which := c.again(); n > 0 {
+				if n, which := c.NewDuplicates(); n > 0 {
 					return since, fmt.Errorf("%s while nobody was killed: two tasks move it, or one was started again", which)
 				}
 				return since, nil
@@ -109,7 +111,7 @@ func (c *nodes) where(ctx context.Context) (is map[unitKey]stay, counts []int, p
 }
 
 // standing reads where everything runs from the statuses.
-func (c *nodes) standing(statuses map[unitKey]place) (is map[unitKey]stay, counts []int, problem string) {
+func (c *nodes) standing(statuses map[unitKey]watch.Instance) (is map[unitKey]stay, counts []int, problem string) {
 	is, counts = make(map[unitKey]stay), make([]int, len(c.workers))
 	for key, s := range statuses {
 		i := c.index(s.WorkerID)

@@ -1,12 +1,9 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"math"
 	"net/http"
@@ -19,6 +16,7 @@ import (
 
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
 	"github.com/troupeio/troupe/internal/testrig/tcptest"
+	"github.com/troupeio/troupe/internal/testrig/watch"
 )
 
 // The arms, by the names of the command line.
@@ -131,10 +129,7 @@ func (w *worker) waitReady(ctx context.Context) error {
 // create POSTs a connector. A 409 means that the group rebalances, and is
 // tried again: that is part of the work.
 func (w *worker) create(ctx context.Context, name string, config map[string]string) error {
-	body, err := json.Marshal(map[string]any{"name": name, "config": config})
-	if err != nil {
-		return fmt.Errorf("encoding connector %s: %w", name, err)
-	}
+	body := map[string]any{"name": name, "config": config}
 	for {
 		status, answer, err := w.do(ctx, http.MethodPost, "/connectors", body)
 		switch {
@@ -151,48 +146,8 @@ func (w *worker) create(ctx context.Context, name string, config map[string]stri
 	}
 }
 
-func (w *worker) do(ctx context.Context, method, path string, body []byte) (status int, answer []byte, err error) {
-	req, err := http.NewRequestWithContext(ctx, method, w.url+path, bytes.NewReader(body))
-	if err != nil {
-		return 0, nil, fmt.Errorf("making a request: %w", err)
-	}
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return 0, nil, fmt.Errorf("asking the worker: %w", err)
-	}
-	defer resp.Body.Close()
-	answer, err = io.ReadAll(resp.Body)
-	if err != nil {
-		return 0, nil, fmt.Errorf("reading the worker's answer: %w", err)
-	}
-	return resp.StatusCode, answer, nil
-}
-
-// status is what GET …/status says of a connector.
-type status struct {
-	Connector place
-	Tasks     []place
-}
-
-// place is where and how a connector's instance, or a task, is.
-type place struct {
-	ID           int // of a task
-	State, Trace string
-	WorkerID     string `json:"worker_id"`
-}
-
-// failure says why the connector cannot finish; nil while it may.
-func (s status) failure() error {
-	if s.Connector.State == "FAILED" {
-		return errors.New("the connector failed: " + s.Connector.Trace)
-	}
-	for _, t := range s.Tasks {
-		if t.State == "FAILED" {
-			return errors.New("a task failed: " + t.Trace)
-		}
-	}
-	return nil
+func (w *worker) do(ctx context.Context, method, path string, body any) (int, []byte, error) {
+	return watch.Send(ctx, nil, method, w.url+path, body)
 }
 
 // check ends a wait early when the worker is gone or the connector failed.
@@ -204,11 +159,11 @@ func (w *worker) check(ctx context.Context, name string) error {
 	if err != nil || code != http.StatusOK {
 		return nil // not there yet, or busy: the deadline decides
 	}
-	var s status
+	var s watch.Status
 	if err := json.Unmarshal(answer, &s); err != nil {
 		return fmt.Errorf("reading the status of %s: %w", name, err)
 	}
-	return s.failure()
+	return s.Failure()
 }
 
 // running counts the connectors that run with all of their one task.
@@ -223,16 +178,16 @@ func (w *worker) runningOn(ctx context.Context, here map[string]bool) (int, erro
 	if code != http.StatusOK {
 		return 0, nil // a rebalance
 	}
-	var all map[string]struct{ Status status }
+	var all map[string]struct{ Status watch.Status }
 	if err := json.Unmarshal(answer, &all); err != nil {
 		return 0, fmt.Errorf("reading the status of all connectors: %w", err)
 	}
 	n := 0
 	for name, c := range all {
-		if err := c.Status.failure(); err != nil {
+		if err := c.Status.Failure(); err != nil {
 			return 0, fmt.Errorf("%s: %w", name, err)
 		}
-		runs := func(p place) bool { return p.State == "RUNNING" && (here == nil || here[p.WorkerID]) }
+		runs := func(p watch.Instance) bool { return p.State == "RUNNING" && (here == nil || here[p.WorkerID]) }
 		if runs(c.Status.Connector) && len(c.Status.Tasks) == 1 && runs(c.Status.Tasks[0]) {
 			n++
 		}

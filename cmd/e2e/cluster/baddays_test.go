@@ -46,7 +46,7 @@ func failoverBySession(t *testing.T, c *harness.Cluster, load *harness.Load, vic
 	begin := victim.Crash()
 	load.Mark()
 	took := load.WaitNew(dead, begin)
-	c.WaitRunning(len(load.Streams))
+	c.WaitRunning(len(load.All))
 	after := c.Running()[0].View()
 	kept := undisturbed(t, before, after, victim.ID, watch.Starts(statuses.CatchUp()[read:]))
 	t.Logf("tasks back after %s, with a session of %v; %d tasks of others undisturbed", harness.Summarize(took), clusterSession, kept)
@@ -60,7 +60,7 @@ func TestClusterWithoutGossip(t *testing.T) {
 	c := harness.StartCluster(t, 3, sessionProps("gossip.enable", "false")...)
 	load := harness.NewLoad(t, c.Addr, 3, 3)
 	c.Create(load.Configs)
-	c.WaitBalanced(len(load.Streams))
+	c.WaitBalanced(len(load.All))
 	failoverBySession(t, c, load, c.Follower())
 	lines, again := load.Finish()
 	t.Logf("%d lines, %d of them came more than once", lines, again)
@@ -74,7 +74,7 @@ func TestClusterTwoDie(t *testing.T) {
 	c := harness.StartCluster(t, 3, sessionProps()...)
 	load := harness.NewLoad(t, c.Addr, 3, 3)
 	c.Create(load.Configs)
-	c.WaitBalanced(len(load.Streams))
+	c.WaitBalanced(len(load.All))
 	leader, other := c.Leader(), c.Follower()
 	var left *harness.Node
 	for _, n := range c.Nodes {
@@ -94,7 +94,7 @@ func TestClusterTwoDie(t *testing.T) {
 	other.Crash()
 	load.Mark()
 	took := load.WaitNew(nil, begin)
-	c.WaitRunning(len(load.Streams))
+	c.WaitRunning(len(load.All))
 	starts := watch.Starts(statuses.CatchUp()[read:])
 	gaps := load.Gaps()
 	// A node that sees no others has a lease of 1.5 s, whatever its settings. A busy machine can miss that.
@@ -130,7 +130,7 @@ func TestClusterBrokerRestart(t *testing.T) {
 	c.WaitFormed()
 	load := harness.NewWideLoad(t, c.Addr, 4, 3, 1)
 	c.Create(load.Configs)
-	c.WaitBalanced(len(load.Streams))
+	c.WaitBalanced(len(load.All))
 	for _, away := range []time.Duration{0, 10 * time.Second} {
 		load.SettleGaps()
 		load.Mark()
@@ -145,7 +145,7 @@ func TestClusterBrokerRestart(t *testing.T) {
 		load.SettleGaps()
 		flows := time.Since(back)
 		c.WaitFormed()
-		c.WaitBalanced(len(load.Streams))
+		c.WaitBalanced(len(load.All))
 		t.Logf("%v away: everything moves %v after the broker answers, spread evenly after %v; pauses %s", away, flows.Round(time.Millisecond),
 			time.Since(back).Round(time.Millisecond), harness.Summarize(load.Gaps()))
 	}
@@ -193,7 +193,7 @@ func TestClusterWrongGossipKey(t *testing.T) {
 	t.Logf("%s says that these are unreachable: %q", c.Nodes[0].ID, c.Nodes[0].View().Unreachable)
 	load := harness.NewLoad(t, c.Addr, 3, 3)
 	c.Create(load.Configs)
-	c.WaitBalanced(len(load.Streams))
+	c.WaitBalanced(len(load.All))
 	failoverBySession(t, c, load, stranger)
 	lines, again := load.Finish()
 	t.Logf("%d lines, %d of them came more than once", lines, again)
@@ -207,7 +207,7 @@ func TestClusterSameNodeID(t *testing.T) {
 	c := harness.StartCluster(t, 2)
 	load := harness.NewLoad(t, c.Addr, 3, 3)
 	c.Create(load.Configs)
-	c.WaitBalanced(len(load.Streams))
+	c.WaitBalanced(len(load.All))
 	old := c.Nodes[1]
 	_, port, _ := strings.Cut(strings.TrimPrefix(old.URL, "http://"), ":")
 	load.Mark()
@@ -238,7 +238,7 @@ func TestClusterSameNodeIDUnresponsive(t *testing.T) {
 	c := harness.StartCluster(t, 2, patient()...)
 	load := harness.NewLoad(t, c.Addr, 3, 3)
 	c.Create(load.Configs)
-	c.WaitBalanced(len(load.Streams))
+	c.WaitBalanced(len(load.All))
 	old := c.Nodes[1]
 	twin := c.Add(patient("node.id", old.ID)...)
 	old.Signal(syscall.SIGSTOP)
@@ -252,7 +252,7 @@ func TestClusterSameNodeIDUnresponsive(t *testing.T) {
 	old.WaitLog("another process has the node.id "+old.ID, old.URL, twin.URL)
 	c.Nodes = []*harness.Node{c.Nodes[0], twin}
 	c.WaitFormed()
-	c.WaitBalanced(len(load.Streams))
+	c.WaitBalanced(len(load.All))
 	lines, again := load.Finish()
 	t.Logf("%d lines, %d of them came more than once", lines, again)
 }

@@ -20,7 +20,7 @@ func TestClusterDrain(t *testing.T) {
 	harness.Parallel(t)
 	c := harness.StartCluster(t, 3, patient()...)
 	load := harness.NewWideLoad(t, c.Addr, 6, 3, 1)
-	tasks := len(load.Streams)
+	tasks := len(load.All)
 	c.Create(load.Configs)
 	c.WaitBalanced(tasks)
 	check := func(what string) {
@@ -97,7 +97,7 @@ func TestClusterDrainTimeout(t *testing.T) {
 	load := harness.NewLoad(t, c.Addr, 2, 2)
 	hanging := harness.NewProbes(t, c.Addr, 4)
 	load.Configs[hanging.Topic] = harness.With(hanging.Config, "fault", "hang", "fault.in", "stop", "fault.times", "0")
-	tasks := len(load.Streams) + hanging.Tasks
+	tasks := len(load.All) + hanging.Tasks
 	c.Create(load.Configs)
 	c.WaitBalanced(tasks)
 	time.Sleep(2 * time.Second) // offsets are committed every second

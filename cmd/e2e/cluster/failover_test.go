@@ -18,7 +18,7 @@ func TestClusterFailover(t *testing.T) {
 	harness.Parallel(t)
 	c := harness.StartCluster(t, 3, patient("failover.quarantine.window.ms", "60000")...)
 	load := harness.NewWideLoad(t, c.Addr, 6, 3, 1)
-	tasks := len(load.Streams)
+	tasks := len(load.All)
 	c.Create(load.Configs)
 	c.WaitBalanced(tasks)
 	statuses := c.Statuses()

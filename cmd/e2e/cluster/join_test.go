@@ -18,7 +18,7 @@ func TestClusterJoin(t *testing.T) {
 		"rebalance.max.moves", strconv.Itoa(most))
 	c := harness.StartCluster(t, 3, extra...)
 	load := harness.NewLoad(t, c.Addr, 8, 8)
-	tasks := len(load.Streams)
+	tasks := len(load.All)
 	c.Create(load.Configs)
 	c.WaitBalanced(tasks)
 	before := c.Leader().View()

@@ -80,7 +80,7 @@ func TestClusterLeaveWithoutTakers(t *testing.T) {
 		c := harness.StartCluster(t, 3, patient()...)
 		load := harness.NewLoad(t, c.Addr, 3, 3)
 		c.Create(load.Configs)
-		c.WaitBalanced(len(load.Streams))
+		c.WaitBalanced(len(load.All))
 		begun := time.Now()
 		for _, n := range c.Nodes {
 			n.Signal(syscall.SIGTERM)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/tier"
+	"github.com/troupeio/troupe/internal/testrig/watch"
 )
 
 // killers are connectors that take down the node that runs them.
@@ -42,7 +43,7 @@ func TestClusterQuarantine(t *testing.T) {
 	c.WaitFormed()
 	load := harness.NewLoad(t, c.Addr, 2, 2)
 	c.Create(load.Configs)
-	c.WaitBalanced(len(load.Streams))
+	c.WaitBalanced(len(load.All))
 
 	// The leader stays alive, so that it witnesses each death and responds to the test.
 	leader, name := c.Leader(), harness.Unique("killer")
@@ -79,7 +80,7 @@ func TestClusterKiller(t *testing.T) {
 			c := harness.StartCluster(t, 4, "failover.quarantine.window.ms", "60000")
 			load := harness.NewLoad(t, c.Addr, 8, 8)
 			c.Create(load.Configs)
-			c.WaitBalanced(len(load.Streams))
+			c.WaitBalanced(len(load.All))
 			c.WaitQuiet(3 * time.Second)
 			if k.code == -1 {
 				for _, n := range c.Nodes {
@@ -149,7 +150,7 @@ func TestClusterKillers(t *testing.T) {
 	c := harness.StartCluster(t, 3, "failover.quarantine.window.ms", "60000")
 	load := harness.NewLoad(t, c.Addr, 8, 8)
 	c.Create(load.Configs)
-	c.WaitBalanced(len(load.Streams))
+	c.WaitBalanced(len(load.All))
 	c.WaitQuiet(3 * time.Second)
 	var names []string
 	for range 3 {
@@ -266,7 +267,7 @@ func waitQuarantined(c *harness.Cluster, names []string, most int) (dead []*harn
 var deathInTrace = regexp.MustCompile(`(\S+) at \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ, \S+ after it was started there`)
 
 // namesTheDead wants the trace of a quarantined task to name the nodes and the times.
-func namesTheDead(t testing.TB, s harness.Status, dead []*harness.Node) {
+func namesTheDead(t testing.TB, s watch.Status, dead []*harness.Node) {
 	t.Helper()
 	var named []string
 	for _, m := range deathInTrace.FindAllStringSubmatch(s.Tasks[0].Trace, -1) {

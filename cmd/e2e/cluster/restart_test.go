@@ -25,7 +25,7 @@ func TestClusterRestart(t *testing.T) {
 			t.Parallel()
 			c := harness.StartCluster(t, row.nodes)
 			load := harness.NewLoad(t, c.Addr, 4, 4)
-			tasks := len(load.Streams)
+			tasks := len(load.All)
 			c.Create(load.Configs)
 			c.WaitBalanced(tasks)
 			all := make(map[int]time.Duration)

@@ -20,7 +20,7 @@ func TestClusterStall(t *testing.T) {
 	load := harness.NewLoad(t, c.Addr, 4, 4)
 	probe := harness.NewProbes(t, c.Addr, 6)
 	load.Configs[probe.Topic] = probe.Config
-	tasks := len(load.Streams) + probe.Tasks
+	tasks := len(load.All) + probe.Tasks
 	c.Create(load.Configs)
 	c.WaitBalanced(tasks)
 	type stall struct {
@@ -80,7 +80,7 @@ func TestClusterShortStalls(t *testing.T) {
 	const stalls, every = 6, 10 * time.Second
 	c := harness.StartCluster(t, 3)
 	load := harness.NewLoad(t, c.Addr, 4, 4)
-	tasks := len(load.Streams)
+	tasks := len(load.All)
 	c.Create(load.Configs)
 	c.WaitBalanced(tasks)
 	statuses := c.Statuses()

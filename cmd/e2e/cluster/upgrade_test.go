@@ -25,7 +25,7 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	load := harness.NewWideLoad(t, c.Addr, 3, 2, 1)
 	c.Create(load.Configs)
-	c.WaitBalanced(len(load.Streams))
+	c.WaitBalanced(len(load.All))
 
 	restart := func(n *harness.Node, build string) (leader *harness.Node) {
 		n.Shutdown()
@@ -52,7 +52,7 @@ func TestRollingUpgrade(t *testing.T) {
 			restart(n, "")
 		}
 	}
-	c.WaitBalanced(len(load.Streams))
+	c.WaitBalanced(len(load.All))
 	lines, again := load.Finish()
 	t.Logf("%d lines, %d of them came more than once", lines, again)
 }

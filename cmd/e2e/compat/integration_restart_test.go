@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/connectors/probe"
+	"github.com/troupeio/troupe/internal/testrig/watch"
 )
 
 // The files integration_* have Kafka Connect's integration tests, a row each, under the names
@@ -100,7 +101,7 @@ func (c restartCase) restart(onlyFailed, includeTasks bool, answer, after string
 			})]
 		}
 		path := fmt.Sprintf("%s/restart?onlyFailed=%t&includeTasks=%t", harness.ConnectorPath(name), onlyFailed, includeTasks)
-		var got harness.Status
+		var got watch.Status
 		if answer == "" {
 			asked.Request(204, "POST", path, nil)
 		} else if err := json.Unmarshal([]byte(asked.Request(202, "POST", path, nil)), &got); err != nil || got.String() != answer {

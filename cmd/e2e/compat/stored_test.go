@@ -20,6 +20,7 @@ import (
 	"github.com/troupeio/troupe/codec/properties"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
 	"github.com/troupeio/troupe/internal/testrig/tcptest"
+	"github.com/troupeio/troupe/internal/testrig/watch"
 	"github.com/troupeio/troupe/restapi"
 )
 
@@ -202,7 +203,7 @@ func (s *storedSystem) waitExpected() {
 // describeConnector returns what the REST API reports about a connector, in the form of expected.json.
 func describeConnector(w *harness.Worker, name string) (map[string]any, error) {
 	var config any
-	var status harness.Status
+	var status watch.Status
 	var offsets struct{ Offsets any }
 	var topics map[string]struct{ Topics any }
 	responses := map[string]any{"/config": &config, "/status": &status, "/offsets": &offsets, "/topics": &topics}

@@ -66,7 +66,7 @@ func TestClusterKillSteps(t *testing.T) {
 	c := harness.StartCluster(t, 3)
 	load := harness.NewLoad(t, c.Addr, 6, 6)
 	c.Create(load.Configs)
-	c.WaitBalanced(len(load.Streams))
+	c.WaitBalanced(len(load.All))
 	s := &stepTest{t: t, c: c, load: load, log: tailAssignments(t, c)}
 	worstOf := make(map[int]time.Duration)
 	for i, step := range slices.Repeat(steps, 3) {
@@ -76,8 +76,8 @@ func TestClusterKillSteps(t *testing.T) {
 		dead, at := step.begin(s)
 		load.Mark()
 		took := load.WaitNew(nil, at)
-		c.WaitRunning(len(load.Streams))
-		runOnce(c, len(load.Streams))
+		c.WaitRunning(len(load.All))
+		runOnce(c, len(load.All))
 		worstOf[i] = harness.Worst(took)
 		t.Logf("%s (%s): all tasks move on after %s; whole after %v", step.name, dead.ID, harness.Summarize(took), time.Since(at).Round(time.Millisecond))
 		harness.AllWithin(t, step.name, took, stepLimit)
@@ -91,7 +91,7 @@ func TestClusterKillSteps(t *testing.T) {
 			}
 		}
 		c.WaitFormed()
-		c.WaitBalanced(len(load.Streams))
+		c.WaitBalanced(len(load.All))
 	}
 	lines, again := load.Finish()
 	s.log.mu.Lock()
@@ -218,7 +218,7 @@ func killNewcomer(s *stepTest) (*harness.Node, time.Time) {
 	s.t.Helper()
 	n := s.c.Follower()
 	n.Crash()
-	s.c.WaitRunning(len(s.load.Streams))
+	s.c.WaitRunning(len(s.load.All))
 	n.Launch()
 	n.WaitLog("joined a generation of the worker's group")
 	return n, n.Crash()

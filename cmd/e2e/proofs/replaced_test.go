@@ -2,7 +2,6 @@ package proofs
 
 import (
 	"math/rand/v2"
-	"slices"
 	"testing"
 	"time"
 
@@ -30,14 +29,10 @@ func TestClusterReplaced(t *testing.T) {
 	c.WaitFormed()
 	load := harness.NewLoad(t, c.Addr, 8, 8)
 	c.Create(load.Configs)
-	c.WaitBalanced(len(load.Streams))
+	c.WaitBalanced(len(load.All))
 	c.WaitQuiet(6 * time.Second) // what dies sooner than 5 s after its start is suspected
 	load.SettleGaps()
-	load.Mu.Lock()
-	for _, s := range load.Streams {
-		s.Absences = nil
-	}
-	load.Mu.Unlock()
+	load.ResetHistory()
 
 	begin := time.Now()
 	for range kills {
@@ -60,14 +55,10 @@ func TestClusterReplaced(t *testing.T) {
 			}
 		}
 	}
-	c.WaitRunning(len(load.Streams))
+	c.WaitRunning(len(load.All))
 	load.SettleGaps()
 	lines, again := load.Finish()
-	var absences []time.Duration
-	for _, s := range load.Streams {
-		absences = append(absences, s.Absences...)
-	}
-	slices.Sort(absences)
+	absences := load.Absences()
 	if len(absences) == 0 {
 		t.Fatal("no task was away at any time")
 	}

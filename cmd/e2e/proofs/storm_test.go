@@ -25,7 +25,7 @@ func TestClusterStorm(t *testing.T) {
 	load := harness.NewWideLoad(t, c.Addr, 4, 3, 1)
 	probe := harness.NewProbes(t, c.Addr, 3)
 	load.Configs[probe.Topic] = probe.Config
-	tasks := len(load.Streams) + probe.Tasks
+	tasks := len(load.All) + probe.Tasks
 	c.Create(load.Configs)
 	c.WaitBalanced(tasks)
 	load.SettleGaps()

@@ -1,12 +1,9 @@
 package harness
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -16,6 +13,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/watch"
 	"github.com/troupeio/troupe/restapi"
 )
 
@@ -109,31 +107,10 @@ func (w *Worker) TryFor(d time.Duration, method, path string, body any) (int, st
 
 // Send is [Worker.TryFor] with request headers.
 func (w *Worker) Send(d time.Duration, header http.Header, method, path string, body any) (int, string, error) {
-	var r io.Reader
-	switch b := body.(type) {
-	case nil:
-	case string:
-		r = strings.NewReader(b)
-	default:
-		j, err := json.Marshal(b)
-		if err != nil {
-			return 0, "", err
-		}
-		r = bytes.NewReader(j)
-	}
-	req, err := http.NewRequest(method, w.URL+path, r)
-	if err != nil {
-		return 0, "", err
-	}
-	maps.Copy(req.Header, header)
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := (&http.Client{Timeout: d}).Do(req)
-	if err != nil {
-		return 0, "", err
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	return resp.StatusCode, string(b), err
+	ctx, cancel := context.WithTimeout(context.Background(), d)
+	defer cancel()
+	status, response, err := watch.Send(ctx, header, method, w.URL+path, body)
+	return status, string(response), err
 }
 
 // Request sends a request, fails the test unless the response has this status, and returns the body.
@@ -161,40 +138,10 @@ func (w *Worker) Put(name string, config map[string]string) {
 	}
 }
 
-// InstanceState is the state of a connector instance or a task.
-type InstanceState struct {
-	ID    int
-	State string
-	Trace string
-}
-
-// Status is the response to GET /connectors/NAME/status.
-type Status struct {
-	Connector InstanceState
-	Tasks     []InstanceState
-}
-
-func (s Status) String() string {
-	out := s.Connector.State
-	for _, t := range s.Tasks {
-		out += " " + t.State
-	}
-	return out
-}
-
-// Traces returns the traces of the connector and its tasks, concatenated.
-func (s Status) Traces() string {
-	out := s.Connector.Trace
-	for _, t := range s.Tasks {
-		out += t.Trace
-	}
-	return out
-}
-
 // Status returns a connector's status, or the zero value if it has none.
-func (w *Worker) Status(name string) Status {
+func (w *Worker) Status(name string) watch.Status {
 	w.T.Helper()
-	var s Status
+	var s watch.Status
 	code, text, err := w.Try("GET", ConnectorPath(name)+"/status", nil)
 	if err != nil {
 		w.T.Fatalf("status of %s: %v\n%s", name, err, LogTail(w.Process))
@@ -208,9 +155,9 @@ func (w *Worker) Status(name string) Status {
 }
 
 // WaitState waits for the states of the connector and its tasks, such as "RUNNING RUNNING".
-func (w *Worker) WaitState(name, want string) Status {
+func (w *Worker) WaitState(name, want string) watch.Status {
 	w.T.Helper()
-	var s Status
+	var s watch.Status
 	Eventually(w.T, func() string {
 		if s = w.Status(name); s.String() == want {
 			return ""
