@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/troupeio/troupe/internal/testrig/golden"
-	"github.com/troupeio/troupe/internal/testrig/jsonpatch"
 )
 
 func ownLines(t *testing.T) (*recordings, []*line) {
@@ -48,7 +47,7 @@ func TestEveryDefectIsCorrectedAndDocumented(t *testing.T) {
 		}
 	}
 	for _, c := range own.corrections {
-		if len(c.statements) == 0 {
+		if !c.Used() {
 			t.Errorf("no recording matches the correction of %q", c.Cases)
 		}
 	}
@@ -101,7 +100,7 @@ func TestComparison(t *testing.T) {
 		{"/partition", 0, false},
 	} {
 		got := clone(want)
-		check(t, jsonpatch.Patch{Set: object{row.pointer: row.value}}.Apply(got))
+		check(t, golden.Patch{Set: object{row.pointer: row.value}}.Apply(got))
 		if differences := compareRecord(got, want, laneChanges, ""); (len(differences) == 0) != row.same {
 			t.Errorf("%s = %v: got the differences %q, want none: %t", row.pointer, row.value, differences, row.same)
 		}

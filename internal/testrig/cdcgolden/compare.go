@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/troupeio/troupe/internal/testrig/jsonpatch"
+	"github.com/troupeio/troupe/internal/testrig/golden"
 )
 
 // A lane holds the records whose order among each other is fixed.
@@ -34,7 +34,7 @@ func (s *sorter) lane(r object) string {
 		}
 		return laneChanges
 	}
-	key := str(r["topic"]) + compact(r["key"])
+	key := str(r["topic"]) + golden.Compact(r["key"])
 	if strings.HasPrefix(str(at(r, "value", "after", "type")), "snapshot-window-") {
 		s.marks[key] = true
 	}
@@ -162,7 +162,7 @@ func compareShort(got, want object) (out []string) {
 		case "snapshot":
 			value = at(got, "value", "source", name)
 		default:
-			if err := jsonpatch.Visit(got, name, func(o object, member string) { value = o[member] }); err != nil {
+			if err := golden.Visit(got, name, func(o object, member string) { value = o[member] }); err != nil {
 				value = err.Error()
 			}
 		}
@@ -177,7 +177,7 @@ func essence(r object) string {
 	for _, name := range []string{"source", "ts_ms", "ts_us", "ts_ns"} {
 		delete(value, name)
 	}
-	return fmt.Sprint(r["topic"], " ", compact(r["key"]), " ", compact(value))
+	return fmt.Sprint(r["topic"], " ", golden.Compact(r["key"]), " ", golden.Compact(value))
 }
 
 func label(r object) string {

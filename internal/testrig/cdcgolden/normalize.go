@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/troupeio/troupe/internal/testrig/golden"
 )
 
 var (
@@ -153,7 +155,7 @@ func diff(path string, got, want any) (out []string) {
 			return nil
 		}
 	default:
-		if compact(got) == compact(want) {
+		if golden.Compact(got) == golden.Compact(want) {
 			return nil
 		}
 	}
@@ -172,7 +174,7 @@ func sameNumber(a, b json.Number) bool {
 
 func brief(value any) string {
 	const limit = 600
-	text := compact(value)
+	text := golden.Compact(value)
 	if len(text) > limit {
 		return strings.ToValidUTF8(text[:limit], "") + "…"
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/codec"
 	"github.com/troupeio/troupe/codec/data"
 	jsoncodec "github.com/troupeio/troupe/codec/json"
+	"github.com/troupeio/troupe/internal/testrig/golden"
 )
 
 const contextPrefix = "__debezium.context."
@@ -41,7 +42,7 @@ func (r *renderer) entry(record data.Record) *entry {
 	if !record.OffsetOnly {
 		e.view = r.view(&record)
 		e.view["offset"] = e.offset
-		if partition := fromMap(record.SourcePartition); compact(partition) != `{"server":"t"}` {
+		if partition := fromMap(record.SourcePartition); golden.Compact(partition) != `{"server":"t"}` {
 			e.view["sourcePartition"] = partition
 		}
 	}
@@ -89,7 +90,7 @@ func (r *renderer) put(into object, schemaName, name string, schema *data.Schema
 	var envelope struct{ Schema, Payload any }
 	text, err := r.json.FromConnect("", schema, value, nil)
 	if err == nil && text != nil {
-		err = decode(text, &envelope)
+		err = golden.Decode(text, &envelope)
 	}
 	if into[name] = envelope.Payload; err != nil {
 		into[name] = "JsonConverter failed: " + err.Error()

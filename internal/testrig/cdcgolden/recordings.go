@@ -22,7 +22,7 @@ type line struct {
 	id          string // such as postgres/basic, or postgres-3.4/basic in the file of that release
 	release     string // "" for the current one
 	content     object
-	corrections []*correction
+	corrections []*golden.Correction
 	uncorrected bool // it records a defect, and no correction applies
 }
 
@@ -50,21 +50,21 @@ func (l *line) statements() string {
 	for _, step := range list(l.content["steps"]) {
 		all = append(all, at(step, "sql"))
 	}
-	return compact(all)
+	return golden.Compact(all)
 }
 
 // recordings is a directory of recordings, with the project's corrections.
 type recordings struct {
 	dir         string
 	foreign     bool // it is not the project's own copy
-	corrections []*correction
+	corrections []*golden.Correction
 }
 
 func ownDir() string { return filepath.Join(golden.ModuleRoot(), "testdata", "golden-cdc") }
 
 // openRecordings opens a directory, or the project's own copy if dir is empty.
 func openRecordings(dir string) (*recordings, error) {
-	corrections, err := readCorrections(filepath.Join(ownDir(), "corrections"))
+	corrections, err := golden.ReadCorrections(filepath.Join(ownDir(), "corrections", "*.yaml"))
 	if err != nil {
 		return nil, err
 	}
@@ -72,11 +72,7 @@ func openRecordings(dir string) (*recordings, error) {
 	if dir == "" {
 		return own, nil
 	}
-	// go test runs in the package's directory, but the user names a directory relative to the module.
-	if !filepath.IsAbs(dir) {
-		dir = filepath.Join(golden.ModuleRoot(), dir)
-	}
-	if _, err := os.Stat(dir); err != nil {
+	if dir, err = golden.ForeignDir(dir); err != nil {
 		return nil, fmt.Errorf("%s: %w", EnvDir, err)
 	}
 	// Reading the own copy teaches each correction the statements for which it was written.
@@ -141,6 +137,24 @@ func (r *recordings) read(file string) ([]*line, error) {
 	return lines, nil
 }
 
+// correct applies the corrections of a line.
+func (r *recordings) correct(l *line) error {
+	statements := l.statements()
+	for _, c := range r.corrections {
+		if !c.Applies(l.id, func() string { return statements }, r.foreign) {
+			continue
+		}
+		corrected := clone(l.content)
+		if err := c.Patch.Apply(corrected); err == nil {
+			l.content, l.corrections = corrected, append(l.corrections, c)
+		} else if !r.foreign {
+			return fmt.Errorf("correcting %s: %w", l.id, err)
+		}
+	}
+	l.uncorrected = l.content["debeziumIsWrong"] == true && len(l.corrections) == 0
+	return nil
+}
+
 // idOf returns a line's id. The lines of the config files have none, and get one from their input.
 func idOf(server Server, content object) string {
 	if id := str(content["id"]); id != "" {
@@ -154,13 +168,13 @@ func idOf(server Server, content object) string {
 	case "validate":
 		var changes []string
 		for name, value := range members(content[kind]) {
-			changes = append(changes, name+"="+strings.Trim(compact(value), `"`))
+			changes = append(changes, name+"="+strings.Trim(golden.Compact(value), `"`))
 		}
 		slices.Sort(changes)
 		return id + "/" + cmp.Or(strings.Join(changes, ","), "unchanged")
 	case "alterOffsets":
 		change := content[kind]
-		return id + "/" + strings.ReplaceAll(compact(at(change, "partition"))+compact(at(change, "offset")), `"`, "")
+		return id + "/" + strings.ReplaceAll(golden.Compact(at(change, "partition"))+golden.Compact(at(change, "offset")), `"`, "")
 	}
 	return id
 }
@@ -177,7 +191,7 @@ func (r *recordings) replaceDefects(server Server, lines []*line) {
 		}
 	}
 	for _, l := range lines {
-		schema := compact(l.content["schema"])
+		schema := golden.Compact(l.content["schema"])
 		reproduced := schema == `"absent"` || at(l.content, "schema", "type") == "int16" ||
 			strings.Contains(schema, "io.debezium.data.geometry.")
 		if !l.has("column") || reproduced || len(l.corrections) > 0 {
@@ -204,30 +218,12 @@ func decodeAll(text []byte) (all []object, err error) {
 	return all, nil
 }
 
-// decode is json.Unmarshal with exact numbers.
-func decode(text []byte, into any) error {
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	return d.Decode(into)
-}
-
 // convert copies a value into a variable of another type, by way of JSON.
-func convert(value, into any) error { return decode([]byte(compact(value)), into) }
+func convert(value, into any) error { return golden.Decode([]byte(golden.Compact(value)), into) }
 
 func clone(o object) (out object) {
 	_ = convert(o, &out) // o was decoded from JSON
 	return out
-}
-
-// compact returns a value as JSON on one line.
-func compact(value any) string {
-	var b strings.Builder
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(value); err != nil {
-		return fmt.Sprint(value)
-	}
-	return strings.TrimSpace(b.String())
 }
 
 // at returns the value at a path of member names, or nil.

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/troupeio/troupe/internal/testrig/golden"
 )
 
 func (r *replay) startTask(s *step) []string {
@@ -90,11 +92,11 @@ func (r *replay) offsetFor(s *step) (offset object) {
 	}
 	switch {
 	case s.Offset != nil:
-		check(r.t, decode(s.Offset, &offset))
+		check(r.t, golden.Decode(s.Offset, &offset))
 	case s.OffsetQuery != "":
 		rows, err := r.db.run(r.t.Context(), "", s.OffsetQuery)
 		check(r.t, err)
-		check(r.t, decode([]byte(str(rows[0][0])), &offset))
+		check(r.t, golden.Decode([]byte(str(rows[0][0])), &offset))
 	default:
 		offset = clone(stored)
 	}
@@ -143,7 +145,7 @@ func (r *replay) resumeAfterEach(from int, restart bool) []string {
 		if err != nil || !slices.Equal(got, want) {
 			r.log = k.tail()
 			return []string{fmt.Sprintf("resumed after record %d from %s (error: %v)\n  got  %s\n  want %s", n,
-				compact(r.numbered[n].offset), err, strings.Join(got, "\n       "), strings.Join(want, "\n       "))}
+				golden.Compact(r.numbered[n].offset), err, strings.Join(got, "\n       "), strings.Join(want, "\n       "))}
 		}
 	}
 	if restart {
@@ -168,7 +170,7 @@ func (r *replay) writeHistory(entries []object) {
 	check(r.t, os.RemoveAll(r.db.history))
 	var text []byte
 	for _, e := range entries {
-		text = append(text, compact(e)+"\n"...)
+		text = append(text, golden.Compact(e)+"\n"...)
 	}
 	if text != nil {
 		check(r.t, os.WriteFile(r.db.history, text, 0o600))

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupeio/troupe/internal/testrig/golden"
 )
 
 // scenario is a line with steps.
@@ -101,7 +103,7 @@ func (s *suite) runScenario(t *testing.T, l *line) {
 	r := &replay{scenario: new(scenario), suite: s, t: t, release: l.release, numbered: make(map[int]*entry)}
 	check(t, convert(l.content, r.scenario))
 	servers := s.usual
-	if s.server == Postgres && needsNewer.MatchString(compact(r.Config)+l.statements()) {
+	if s.server == Postgres && needsNewer.MatchString(golden.Compact(r.Config)+l.statements()) {
 		servers = s.newer
 	}
 	r.db = servers.lend(t, false, r.Undo)

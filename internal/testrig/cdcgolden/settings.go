@@ -13,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/connectortest"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
+	"github.com/troupeio/troupe/internal/testrig/golden/validation"
 )
 
 // runSettings runs the lines of a config file.
@@ -94,16 +95,7 @@ func (s *suite) compareValidation(t *testing.T, config map[string]string, want o
 		config["database.hostname"], config["database.port"], err = net.SplitHostPort(dbtest.Deaf(t))
 		check(t, err)
 	}
-	got := make(map[string][]string)
-	if v, ok := s.plugin.NewConnector().(connectors.Validator); ok {
-		messages, err := v.Validate(t.Context(), config)
-		check(t, err)
-		maps.Copy(got, messages)
-	}
-	for _, v := range s.plugin.Def().Validate(configdef.Nullable(config)) {
-		got[v.Name] = append(got[v.Name], v.Errors...)
-	}
-	maps.DeleteFunc(got, func(_ string, messages []string) bool { return len(messages) == 0 })
+	got := validation.Errors(t, s.plugin, config)
 
 	settings := slices.Sorted(maps.Keys(members(want["errors"])))
 	// Debezium blames the host name for every failed connection. Troupe names the setting at fault.

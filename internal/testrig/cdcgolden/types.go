@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/troupeio/troupe/internal/testrig/golden"
 )
 
 // column is a line of a types file.
@@ -40,7 +42,7 @@ func (s *suite) runTypes(t *testing.T, lines []*line) {
 		c := &column{line: l}
 		check(t, convert(l.content, c))
 		group, _, _ := strings.Cut(l.name(), "/")
-		key := fmt.Sprint(group, "/", compact(c.Config), s.poolFor(c) == s.newer)
+		key := fmt.Sprint(group, "/", golden.Compact(c.Config), s.poolFor(c) == s.newer)
 		if c.Error != nil || l.uncorrected {
 			key += l.id // it may fail the task
 		}

@@ -1,41 +1,26 @@
 package sinkgolden
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"math/big"
 	"slices"
-	"strings"
+
+	"github.com/troupeio/troupe/internal/testrig/golden"
 )
-
-func decode(text []byte, into any) error {
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	return d.Decode(into)
-}
-
-// compact returns a value as JSON on one line, with sorted members.
-func compact(value any) string {
-	var b strings.Builder
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(value); err != nil {
-		return fmt.Sprint(value)
-	}
-	return strings.TrimSpace(b.String())
-}
 
 // parsed returns the value of a JSON text, or the text if it is not JSON.
 func parsed(text string) (value any) {
-	if decode([]byte(text), &value) != nil {
+	if golden.Decode([]byte(text), &value) != nil {
 		return text
 	}
 	return value
 }
 
-func sameJSON(a, b any) bool { return len(diff("", parsed(compact(a)), parsed(compact(b)))) == 0 }
+func sameJSON(a, b any) bool {
+	return len(diff("", parsed(golden.Compact(a)), parsed(golden.Compact(b)))) == 0
+}
 
 // diff compares decoded JSON. Numbers are compared by value.
 func diff(path string, got, want any) (out []string) {
@@ -66,7 +51,7 @@ func diff(path string, got, want any) (out []string) {
 			return nil
 		}
 	}
-	return []string{fmt.Sprintf("%s:\n  got  %.1500s\n  want %.1500s", path, compact(got), compact(want))}
+	return []string{fmt.Sprintf("%s:\n  got  %.1500s\n  want %.1500s", path, golden.Compact(got), golden.Compact(want))}
 }
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
@@ -80,7 +65,7 @@ func (v *verdict) addf(format string, args ...any) {
 
 // equal compares two values as JSON.
 func (v *verdict) equal(what string, got, want any) {
-	v.differences = append(v.differences, diff(what, parsed(compact(got)), parsed(compact(want)))...)
+	v.differences = append(v.differences, diff(what, parsed(golden.Compact(got)), parsed(golden.Compact(want)))...)
 }
 
 // failed compares whether the task failed.

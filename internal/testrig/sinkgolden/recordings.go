@@ -3,18 +3,12 @@ package sinkgolden
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/troupeio/troupe/internal/testrig/golden"
-	"github.com/troupeio/troupe/internal/testrig/jsonpatch"
 )
 
 // recording is one line of a file, with its corrections applied.
@@ -166,22 +160,10 @@ func (r *recording) setting(name string) string {
 // rule notes that a deliberate difference of Troupe changes the expectation.
 func (r *recording) rule(reason string) { r.reasons = append(r.reasons, reason) }
 
-// correction states the right result of cases that no general rule covers.
-type correction struct {
-	Cases  []string // IDs; * is a wildcard
-	Reason string
-	Patch  jsonpatch.Patch `yaml:",inline"`
-
-	ids *regexp.Regexp
-	// inputs holds the inputs of the project's own cases that it corrects. In other recordings it applies only to
-	// cases with the same input, because an ID does not determine the right result.
-	inputs map[string]bool
-}
-
 // library is a directory of recordings, with the project's corrections.
 type library struct {
 	dir         string
-	corrections []*correction
+	corrections []*golden.Correction
 }
 
 func ownDir() string { return filepath.Join(golden.ModuleRoot(), "testdata", "golden-sinks") }
@@ -190,19 +172,9 @@ func ownDir() string { return filepath.Join(golden.ModuleRoot(), "testdata", "go
 func openLibrary(dir string, f *family) (*library, error) {
 	l := &library{dir: ownDir()}
 	file := filepath.Join(l.dir, "corrections", f.name+".yaml")
-	text, err := os.ReadFile(file)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	var err error
+	if l.corrections, err = golden.ReadCorrections(file); err != nil {
 		return nil, err
-	}
-	d := yaml.NewDecoder(bytes.NewReader(text))
-	d.KnownFields(true)
-	if err := d.Decode(&l.corrections); err != nil && len(text) > 0 {
-		return nil, fmt.Errorf("%s: %w", file, err)
-	}
-	for _, c := range l.corrections {
-		pattern := regexp.QuoteMeta(strings.Join(c.Cases, "\n"))
-		c.ids = regexp.MustCompile("^(?:" + strings.NewReplacer(`\*`, ".*", "\n", "|").Replace(pattern) + ")$")
-		c.inputs = make(map[string]bool)
 	}
 	// Reading the own copy teaches each correction its inputs.
 	for _, name := range f.files {
@@ -211,18 +183,14 @@ func openLibrary(dir string, f *family) (*library, error) {
 		}
 	}
 	for _, c := range l.corrections {
-		if len(c.inputs) == 0 || c.Reason == "" {
-			return nil, fmt.Errorf("%s: the correction of %q needs a reason and an existing case", file, c.Cases)
+		if !c.Used() {
+			return nil, fmt.Errorf("%s: no recording matches the correction of %q", file, c.Cases)
 		}
 	}
 	if dir == "" {
 		return l, nil
 	}
-	// go test runs in the package's directory, but the user names a directory relative to the module.
-	if l.dir = dir; !filepath.IsAbs(dir) {
-		l.dir = filepath.Join(golden.ModuleRoot(), dir)
-	}
-	_, err = os.Stat(l.dir)
+	l.dir, err = golden.ForeignDir(dir)
 	return l, err
 }
 
@@ -243,26 +211,22 @@ func (l *library) read(name string) (all []*recording, err error) {
 
 func (l *library) parse(line []byte) (*recording, error) {
 	r := new(recording)
-	if err := decode(line, r); err != nil {
+	if err := golden.Decode(line, r); err != nil {
 		return nil, err
 	}
+	input := func() string { return golden.Compact([]any{r.ID, r.Config, r.DLQ, r.records()}) }
 	for _, c := range l.corrections {
-		if !c.ids.MatchString(r.ID) {
+		if !c.Applies(r.ID, input, l.dir != ownDir()) {
 			continue
 		}
-		input := compact([]any{r.ID, r.Config, r.DLQ, r.records()})
-		if l.dir != ownDir() && !c.inputs[input] {
-			continue
-		}
-		c.inputs[input] = true
 		var content map[string]any
-		_ = decode(line, &content) // it was decoded above
+		_ = golden.Decode(line, &content) // it was decoded above
 		if err := c.Patch.Apply(content); err != nil {
 			return nil, fmt.Errorf("correcting %s: %w", r.ID, err)
 		}
-		line = []byte(compact(content))
+		line = []byte(golden.Compact(content))
 		corrected := &recording{reasons: append(r.reasons, c.Reason)}
-		if err := decode(line, corrected); err != nil {
+		if err := golden.Decode(line, corrected); err != nil {
 			return nil, fmt.Errorf("correcting %s: %w", r.ID, err)
 		}
 		// Encoding has sorted the members of the payloads.

@@ -13,6 +13,7 @@ import (
 	connectjson "github.com/troupeio/troupe/codec/json"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/connectortest"
+	"github.com/troupeio/troupe/internal/testrig/golden"
 )
 
 // RunS3Restore gives the recorded records of Confluent's S3 sink to the sink, and requires that the restore source
@@ -26,7 +27,7 @@ func RunS3Restore(t *testing.T, plugins []connectors.Plugin) {
 		recordings, err := s.library.read(file)
 		check(t, err)
 		for _, r := range recordings {
-			writesAll := r.failure() == nil && !r.DLQ && !strings.Contains(compact(r.Steps), `"duckdbError"`) &&
+			writesAll := r.failure() == nil && !r.DLQ && !strings.Contains(golden.Compact(r.Steps), `"duckdbError"`) &&
 				r.setting("behavior.on.null.values") != "ignore"
 			if writesAll && slices.Contains(groups, strings.Split(r.ID, "/")[1]) {
 				c := &subject{recording: r, class: confluentS3, plugin: sink}
@@ -112,7 +113,7 @@ func (f recordForm) of(t *testing.T, r *data.Record) string {
 		if !bytes.HasPrefix(b, []byte(`{"schema":`)) { // JsonConverter reads a negative zero as zero
 			b = bytes.ReplaceAll(b, []byte(":-0.0}"), []byte(":0.0}"))
 		}
-		return compact(parsed(string(b)))
+		return golden.Compact(parsed(string(b)))
 	}
 	out := fmt.Sprintf("%s-%d %s %s", r.Topic, r.Partition, text(f.key, r.KeySchema, r.Key),
 		text(f.value, r.ValueSchema, r.Value))

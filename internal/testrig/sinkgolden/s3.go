@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/testrig/golden"
 	"github.com/troupeio/troupe/internal/testrig/s3test"
 )
 
@@ -111,7 +112,7 @@ func s3Scenario(t *testing.T, c *subject) {
 	case outage && (rewound || c.failure() != nil):
 		c.rule("An outage of the store delays an upload, and changes neither objects nor offsets.")
 		c.compareWithoutFaults(t)
-	case c.failure() == nil && !c.DLQ && readerError.MatchString(compact(c.Steps)):
+	case c.failure() == nil && !c.DLQ && readerError.MatchString(golden.Compact(c.Steps)):
 		c.rule("Every Parquet file is readable: a record that would prevent that is a bad record.")
 		c.Steps = append(c.Steps, step{Commit: true})
 		got := c.playS3(t, true, true)
@@ -324,7 +325,7 @@ var freeAnnotations = regexp.MustCompile(` \((MAP_KEY_VALUE|INT_32|INT(EGER)?\(3
 
 // normalizeObject removes the parts of a recorded object that may differ.
 func normalizeObject(recorded map[string]any) map[string]any {
-	o := parsed(compact(recorded)).(map[string]any)
+	o := parsed(golden.Compact(recorded)).(map[string]any)
 	if text, ok := o["text"].(string); ok {
 		o["data"] = fmt.Sprintf("%q", text)
 	} else if text, ok := o["base64"].(string); ok {

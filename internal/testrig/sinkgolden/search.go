@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/testrig/golden"
 	"github.com/troupeio/troupe/internal/testrig/searchtest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
@@ -96,7 +97,7 @@ func (c *subject) playSearch(t *testing.T, server *searchtest.Server) *searchRun
 
 func (c *subject) usesDataStreams() bool {
 	return c.setting("data.stream.enabled") == "true" || c.setting("data.stream.dataset") != "" ||
-		strings.Contains(compact(c.Before), "data_stream")
+		strings.Contains(golden.Compact(c.Before), "data_stream")
 }
 
 // lockServer excludes other processes until the test ends. The lock is a UDP socket on the server's port.

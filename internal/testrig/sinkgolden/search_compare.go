@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupeio/troupe/internal/testrig/golden"
 	"github.com/troupeio/troupe/internal/testrig/searchtest"
 )
 
@@ -49,7 +50,7 @@ func editAction(i searchtest.Item, edit func(members map[string]any)) string {
 	if members, ok := line[i.Action].(map[string]any); ok {
 		edit(members)
 	}
-	return compact(line)
+	return golden.Compact(line)
 }
 
 func dropVersion(members map[string]any) {
@@ -180,7 +181,7 @@ func (c *subject) survivedSearchFailure() (reason string, bad bool) {
 	case c.DLQ && lacksSchema && c.tolerates("drop.invalid.message", "false"):
 		return "A record that is skipped because it has no schema is reported.", true
 	case c.failure() == nil:
-	case strings.Contains(compact(c.Before), `"aliases"`) && c.setting("external.resource.usage") == "" && len(items) == 0:
+	case strings.Contains(golden.Compact(c.Before), `"aliases"`) && c.setting("external.resource.usage") == "" && len(items) == 0:
 		return "A topic that is an alias is written to.", false
 	case deletes && schemas && records[0].Value.isNull() && !lacksSchema:
 		return "A tombstone as the first record defers the mapping.", false
@@ -332,6 +333,6 @@ func (c *subject) compareAsRecorded(got *searchRun) {
 
 func sortedDocuments(documents []document) []document {
 	return slices.SortedFunc(slices.Values(documents), func(a, b document) int {
-		return strings.Compare(compact(a), compact(b))
+		return strings.Compare(golden.Compact(a), golden.Compact(b))
 	})
 }

@@ -1,8 +1,6 @@
 package sinkgolden
 
 import (
-	"context"
-	"maps"
 	"net"
 	"net/url"
 	"regexp"
@@ -10,9 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupeio/troupe/codec/configdef"
-	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
+	"github.com/troupeio/troupe/internal/testrig/golden/validation"
 )
 
 // compareKey compares the parts of a setting's definition that configurations depend on.
@@ -50,16 +47,7 @@ func (c *subject) compareValidation(t *testing.T, server string) {
 		delete(c.Errors, "aws.s3.region")
 	}
 	config := c.configFor(t, server)
-	got := make(map[string][]string)
-	if v, ok := c.plugin.NewConnector().(connectors.Validator); ok {
-		messages, err := v.Validate(context.Background(), config)
-		check(t, err)
-		maps.Copy(got, messages)
-	}
-	for _, v := range c.plugin.Def().Validate(configdef.Nullable(config)) {
-		got[v.Name] = append(got[v.Name], v.Errors...)
-	}
-	maps.DeleteFunc(got, func(_ string, messages []string) bool { return len(messages) == 0 })
+	got := validation.Errors(t, c.plugin, config)
 	switch early := c.refusedEarly(); {
 	case early != "":
 		c.rule("Validation reports the errors that Java finds only at the start.")

@@ -6,13 +6,33 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
+	"testing"
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
 )
+
+// Errors returns the messages of a plugin's definition and of its connector's Validate, for each setting that has any.
+func Errors(t testing.TB, plugin *connectors.Plugin, config map[string]string) map[string][]string {
+	t.Helper()
+	found := make(map[string][]string)
+	if v, ok := plugin.NewConnector().(connectors.Validator); ok {
+		messages, err := v.Validate(t.Context(), config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		maps.Copy(found, messages)
+	}
+	for _, v := range plugin.Def().Validate(configdef.Nullable(config)) {
+		found[v.Name] = append(found[v.Name], v.Errors...)
+	}
+	maps.DeleteFunc(found, func(_ string, messages []string) bool { return len(messages) == 0 })
+	return found
+}
 
 // AsRecorded returns an answer in the form of the Kafka Connect that gave the recorded
 // one: a setting's place in its group is called order up to 4.1, and then

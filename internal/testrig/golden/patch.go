@@ -1,8 +1,6 @@
-// Package jsonpatch corrects the recordings that cdcgolden and sinkgolden replay.
-package jsonpatch
+package golden
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -10,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 )
-
-type object = map[string]any
 
 // Patch changes a recorded case. Its paths are JSON pointers in which * stands for every element of an array.
 type Patch struct {
@@ -23,12 +19,12 @@ type Patch struct {
 // Apply changes content in place.
 func (p Patch) Apply(content map[string]any) error {
 	for _, pointer := range p.Remove {
-		if err := Visit(content, pointer, func(o object, name string) { delete(o, name) }); err != nil {
+		if err := Visit(content, pointer, func(o map[string]any, name string) { delete(o, name) }); err != nil {
 			return fmt.Errorf("%s: %w", pointer, err)
 		}
 	}
 	for _, pointer := range slices.Sorted(maps.Keys(p.Set)) {
-		err := Visit(content, pointer, func(o object, name string) { o[name] = asJSON(p.Set[pointer]) })
+		err := Visit(content, pointer, func(o map[string]any, name string) { o[name] = asJSON(p.Set[pointer]) })
 		if err != nil {
 			return fmt.Errorf("%s: %w", pointer, err)
 		}
@@ -43,9 +39,7 @@ func (p Patch) Apply(content map[string]any) error {
 // asJSON returns a copy of a value from YAML with the types of decoded JSON, or nil if JSON cannot hold the value.
 func asJSON(value any) (out any) {
 	text, _ := json.Marshal(value)
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	_ = d.Decode(&out)
+	_ = Decode(text, &out)
 	return out
 }
 
@@ -58,9 +52,9 @@ func Visit(content map[string]any, pointer string, f func(o map[string]any, name
 	return edit(content, path, f)
 }
 
-func edit(value any, path []string, change func(o object, name string)) error {
+func edit(value any, path []string, change func(o map[string]any, name string)) error {
 	switch v := value.(type) {
-	case object:
+	case map[string]any:
 		if len(path) == 1 {
 			change(v, path[0])
 			return nil
@@ -73,7 +67,7 @@ func edit(value any, path []string, change func(o object, name string)) error {
 			return fmt.Errorf("the array has no element %s", path[0])
 		}
 		for i := range v {
-			holder := object{"element": v[i]}
+			holder := map[string]any{"element": v[i]}
 			if err := edit(holder, append([]string{"element"}, path[1:]...), change); err != nil {
 				return err
 			}
@@ -81,5 +75,5 @@ func edit(value any, path []string, change func(o object, name string)) error {
 		}
 		return nil
 	}
-	return fmt.Errorf("the recording has no object or array for %s", path[0])
+	return fmt.Errorf("the recording has no map[string]any or array for %s", path[0])
 }
