@@ -54,9 +54,10 @@ func statusField(pid int, name string) float64 {
 	return math.NaN()
 }
 
-func residentMB(pid int) float64 { return statusField(pid, "VmRSS") / 1000 * 1.024 }
-func mappedMB(pid int) float64   { return statusField(pid, "RssFile") / 1000 * 1.024 }
-func peakMB(pid int) float64     { return statusField(pid, "VmHWM") / 1000 * 1.024 }
+func residentMB(pid int) float64  { return statusField(pid, "VmRSS") / 1000 * 1.024 }
+func anonymousMB(pid int) float64 { return statusField(pid, "RssAnon") / 1000 * 1.024 }
+func mappedMB(pid int) float64    { return statusField(pid, "RssFile") / 1000 * 1.024 }
+func peakMB(pid int) float64      { return statusField(pid, "VmHWM") / 1000 * 1.024 }
 
 // machine describes where the figures come from.
 func machine() (cpu string, memoryGB float64) {

@@ -30,14 +30,14 @@ func TestResultsAreMerged(t *testing.T) {
 		}
 	}
 	measure("2026-12-01", 100, map[string]metrics{
-		"start/connect":         {"ready": 7, "idle": 500},
-		"start/troupe":          {"ready": 0.07, "idle": 25},
+		"start/connect":         {"ready": 7},
+		"start/troupe":          {"ready": 0.07},
 		"source-string/connect": {"rate": 200, "cpu": 6, "peak": 2000},
 		"source-string/troupe":  {"rate": 1000, "cpu": 0.5, "peak": 100},
 		"connectors/connect":    {"running": 9, "goroutines": nan},
 		"classes/troupe":        {"cast": 80},
 	})
-	measure("2026-12-02", 100, map[string]metrics{"start/troupe": {"ready": 0.05, "idle": 20}, "latency/troupe": nil})
+	measure("2026-12-02", 100, map[string]metrics{"start/troupe": {"ready": 0.05}, "latency/troupe": nil})
 	measure("2026-12-03", 200, map[string]metrics{"source-string/troupe": {"rate": 3000, "cpu": 0.5, "peak": 100}})
 
 	page, err := os.ReadFile(path)

@@ -60,8 +60,11 @@ const (
 var rows = append([]row{
 	{key: "start", title: "restart of an idle worker", metrics: []metric{
 		{"ready", "REST ready after", "s", false, []target{{atMost, 0.5}}},
-		{"idle", "idle memory", "MB", false, []target{{atMost, 40}}},
 	}, run: runStart},
+	{key: "idle", title: "a worker without connectors", metrics: []metric{
+		{"resident", "resident memory", "MB", false, []target{{atMost, 40}}},
+		{"anonymous", "its anonymous part", "MB", false, nil},
+	}, run: runIdle, note: idleNote},
 	{key: "first-record", title: "first start, without internal topics, with a file source", metrics: []metric{
 		{"ready", "REST ready after", "s", false, []target{{betterConnect, 0}}},
 		{"created", "connector created after", "s", false, []target{{betterConnect, 0}}},
@@ -381,11 +384,23 @@ func runStart(ctx context.Context, e *env, arm string) (metrics, error) {
 	if err := w.waitReady(ctx); err != nil {
 		return nil, err
 	}
-	ready := time.Since(begin)
-	if err := pause(ctx, 5*time.Second); err != nil {
+	return metrics{"ready": time.Since(begin).Seconds()}, nil
+}
+
+const idleNote = "Resident memory is VmRSS, 10 s after the REST API of a new worker is ready. Its anonymous part is " +
+	"RssAnon: heap, stacks and other private memory. The rest is mapped files, mostly the program, whose pages the " +
+	"kernel shares between processes and can reclaim."
+
+func runIdle(ctx context.Context, e *env, arm string) (metrics, error) {
+	w, err := e.readyWorker(ctx, arm)
+	if err != nil {
 		return nil, err
 	}
-	return metrics{"ready": ready.Seconds(), "idle": residentMB(w.proc.PID())}, nil
+	defer w.close()
+	if err := pause(ctx, 10*time.Second); err != nil {
+		return nil, err
+	}
+	return metrics{"resident": residentMB(w.proc.PID()), "anonymous": anonymousMB(w.proc.PID())}, nil
 }
 
 // manyConnectors is how many the design creates.

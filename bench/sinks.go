@@ -26,10 +26,9 @@ const (
 		"many records as the method has lines, into ten objects or bulks of 2,000; one POST a record moves a hundredth. " +
 		"The destination is a responder on the loopback interface, which counts the records. Kafka Connect runs only " +
 		"where " + s3Connector + ", " + searchConnector + " or " + httpConnector + " names a folder with the jars."
-	sinkMemoryNote = "These rows run the jobs of the S3, search and HTTP table at full speed. The idle " +
-		"worker has released the pages of its program file, and loads some of them again. While records move fast, the " +
-		"garbage collector also lets the heap reach 40 MB or more: the file sink of `sink-avro` peaks about 55 MB above " +
-		"the idle worker too."
+	sinkMemoryNote = "These rows run the jobs of the S3, search and HTTP table at full speed. While records " +
+		"move fast, the garbage collector lets the heap reach 40 MB or more. Builds up to commit 395cf643 unmapped the " +
+		"idle worker's program pages, so their figures include loading those pages again."
 )
 
 // sinkJob is a sink connector with one kind of output.

@@ -15,9 +15,8 @@ type subject struct {
 
 // subjects are in the order of the page. Each row belongs to one of them.
 var subjects = []subject{
-	{title: "Start and latency", rows: []string{"start", "first-record", "latency"}, omit: []string{"created"},
-		intro: "Idle memory is the resident size 5 s after the start. By then Troupe has released the pages of its program " +
-			"file that only the start needed."},
+	{title: "Start and latency", rows: []string{"start", "first-record", "latency"}, omit: []string{"created"}},
+	{title: "Idle memory", rows: []string{"idle"}},
 	{title: "Sources", throughput: true,
 		rows: []string{"source-string", "once-100ms", "once-1s", "source-small", "source-smt", "source-avro", "source-1k"}},
 	{title: "Sinks", throughput: true, rows: []string{"sink-string", "sink-json", "sink-avro", "sinks-8"}},
@@ -46,7 +45,8 @@ var subjects = []subject{
 // headline is the figures at the top of the page, from which the README quotes.
 var headline = []struct{ row, metric, title string }{
 	{"start", "ready", "Start of a worker"},
-	{"start", "idle", "Memory of an idle worker"},
+	{"idle", "resident", "Resident memory of an idle worker"},
+	{"idle", "anonymous", "Its anonymous part"},
 	{"source-string", "rate", "File → topic, strings"},
 	{"source-smt", "rate", "File → topic, four transforms, JSON with schemas"},
 	{"sink-string", "rate", "Topic → file, strings"},
