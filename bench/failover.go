@@ -256,5 +256,6 @@ func runJoin(ctx context.Context, e *env, arm string) (metrics, error) {
 	if err != nil {
 		return nil, err
 	}
-	return metrics{"ready": ready.Seconds(), "share": since.Sub(begin).Seconds(), "gap": c.longestGap().Seconds()}, c.Lost()
+	m := metrics{"ready": ready.Seconds(), "share": since.Sub(begin).Seconds(), "gap": c.longestGap().Seconds()}
+	return m, c.Lost()
 }

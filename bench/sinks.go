@@ -27,8 +27,8 @@ const (
 		"The destination is a responder on the loopback interface, which counts the records. Kafka Connect runs only " +
 		"where " + s3Connector + ", " + searchConnector + " or " + httpConnector + " names a folder with the jars."
 	sinkMemoryNote = "These rows run the jobs of the S3, search and HTTP table at full speed. While records " +
-		"move fast, the garbage collector lets the heap reach 40 MB or more. Builds up to commit 395cf643 unmapped the " +
-		"idle worker's program pages, so their figures include loading those pages again."
+		"move fast, the garbage collector lets the heap reach 40 MB or more. Builds up to commit 395cf643 " +
+		"unmapped the idle worker's program pages, so their figures include loading those pages again."
 )
 
 // sinkJob is a sink connector with one kind of output.

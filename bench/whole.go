@@ -63,7 +63,8 @@ func (c *nodes) whole(ctx context.Context) (since time.Time, err error) {
 			}
 			switch {
 			case len(missing) > 0:
-				problem = fmt.Sprintf("all tasks are RUNNING, but %d of %d streams have nothing new, among them %s", len(missing), len(c.All), missing[0])
+				problem = fmt.Sprintf("all tasks are RUNNING, but %d of %d streams have nothing new, among them %s",
+					len(missing), len(c.All), missing[0])
 			case at.Sub(since) < settle+flowBefore:
 				problem = "it is watched"
 			default:

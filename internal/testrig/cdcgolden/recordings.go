@@ -174,7 +174,8 @@ func idOf(server Server, content object) string {
 		return id + "/" + cmp.Or(strings.Join(changes, ","), "unchanged")
 	case "alterOffsets":
 		change := content[kind]
-		return id + "/" + strings.ReplaceAll(golden.Compact(at(change, "partition"))+golden.Compact(at(change, "offset")), `"`, "")
+		input := golden.Compact(at(change, "partition")) + golden.Compact(at(change, "offset"))
+		return id + "/" + strings.ReplaceAll(input, `"`, "")
 	}
 	return id
 }

@@ -145,7 +145,8 @@ func (r *replay) resumeAfterEach(from int, restart bool) []string {
 		if err != nil || !slices.Equal(got, want) {
 			r.log = k.tail()
 			return []string{fmt.Sprintf("resumed after record %d from %s (error: %v)\n  got  %s\n  want %s", n,
-				golden.Compact(r.numbered[n].offset), err, strings.Join(got, "\n       "), strings.Join(want, "\n       "))}
+				golden.Compact(r.numbered[n].offset), err,
+				strings.Join(got, "\n       "), strings.Join(want, "\n       "))}
 		}
 	}
 	if restart {

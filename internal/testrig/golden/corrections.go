@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Correction states the right result of recorded cases in which a Java connector is wrong, or Troupe differs on purpose.
+// Correction states the right result of recorded cases in which Java is wrong, or Troupe differs on purpose.
 type Correction struct {
 	Cases  []string // IDs; * is a wildcard
 	Reason string

@@ -181,7 +181,8 @@ func (c *subject) survivedSearchFailure() (reason string, bad bool) {
 	case c.DLQ && lacksSchema && c.tolerates("drop.invalid.message", "false"):
 		return "A record that is skipped because it has no schema is reported.", true
 	case c.failure() == nil:
-	case strings.Contains(golden.Compact(c.Before), `"aliases"`) && c.setting("external.resource.usage") == "" && len(items) == 0:
+	case strings.Contains(golden.Compact(c.Before), `"aliases"`) &&
+		c.setting("external.resource.usage") == "" && len(items) == 0:
 		return "A topic that is an alias is written to.", false
 	case deletes && schemas && records[0].Value.isNull() && !lacksSchema:
 		return "A tombstone as the first record defers the mapping.", false

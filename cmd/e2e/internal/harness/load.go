@@ -94,7 +94,9 @@ func (l *Load) Mark() {
 // nil. It returns the arrival times relative to begin.
 func (l *Load) WaitNew(of map[string]bool, begin time.Time) map[string]time.Duration {
 	l.t.Helper()
-	streams := slices.DeleteFunc(slices.Clone(l.All), func(s *watch.Stream) bool { return of != nil && !of[s.Connector] })
+	streams := slices.DeleteFunc(slices.Clone(l.All), func(s *watch.Stream) bool {
+		return of != nil && !of[s.Connector]
+	})
 	out := make(map[string]time.Duration)
 	Eventually(l.t, func() string {
 		took, missing, err := l.FirstNew(streams, begin)
