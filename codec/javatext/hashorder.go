@@ -10,8 +10,12 @@ import (
 func HashOrder(names []string, buckets int) []string {
 	bucket := func(s string) int {
 		h := uint32(0)
-		for _, c := range utf16.Encode([]rune(s)) {
-			h = 31*h + uint32(c)
+		for _, r := range s {
+			if r > 0xffff {
+				high, low := utf16.EncodeRune(r)
+				h, r = 31*h+uint32(high), low
+			}
+			h = 31*h + uint32(r)
 		}
 		return int(h^h>>16) & (buckets - 1)
 	}

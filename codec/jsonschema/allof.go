@@ -79,7 +79,7 @@ func (p *properties) collect(s *schema, depth int) error {
 			names = append(names, name)
 		}
 		sort.Strings(names)
-		for _, name := range hashOrder(names, defaultTable(len(names))) {
+		for _, name := range grownOrder(names) {
 			if _, known := p.props[name]; !known {
 				p.names = append(p.names, name)
 			}

@@ -275,7 +275,7 @@ func fieldOrder(props map[string]*schema) []string {
 		names = append(names, name)
 	}
 	sort.Strings(names)
-	names = hashOrder(names, defaultTable(len(names)))
+	names = grownOrder(names)
 	index := make(map[string]int, len(names))
 	for i, name := range names {
 		index[name] = i

@@ -215,7 +215,7 @@ func (w *writer) stringType(o *object, s *data.Schema) {
 	}
 	o.key("enum")
 	w.out = append(w.out, '[')
-	for i, symbol := range hashOrder(symbols, defaultTable(len(symbols))) {
+	for i, symbol := range grownOrder(symbols) {
 		if i > 0 {
 			w.out = append(w.out, ',')
 		}
@@ -263,7 +263,7 @@ func (w *writer) common(o *object, s *data.Schema, ct, id string, index int) {
 	if index != noIndex {
 		names = append(names, connectIndex)
 	}
-	for _, name := range hashOrder(hashOrder(names, defaultTable(len(names))), copiedTable(len(names))) {
+	for _, name := range copiedOrder(names) {
 		o.key(name)
 		switch name {
 		case connectType:
@@ -274,8 +274,7 @@ func (w *writer) common(o *object, s *data.Schema, ct, id string, index int) {
 			w.out = strconv.AppendInt(w.out, int64(index), 10)
 		case connectParameters:
 			p := w.begin()
-			inMap := hashOrder(params, defaultTable(len(params)))
-			for _, key := range hashOrder(inMap, sizedTable(len(params))) {
+			for _, key := range sizedOrder(grownOrder(params)) {
 				v, _ := s.Param(key)
 				p.text(key, v)
 			}
@@ -311,7 +310,7 @@ func (w *writer) properties(fields []data.Field) {
 		names[i], byName[f.Name] = f.Name, f
 	}
 	o := w.begin()
-	for _, name := range hashOrder(names, defaultTable(len(names))) {
+	for _, name := range grownOrder(names) {
 		o.key(name)
 		w.ref(byName[name].Schema, byName[name].Index)
 	}
