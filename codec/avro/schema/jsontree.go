@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupeio/troupe/codec/javatext"
+	"github.com/troupeio/troupe/internal/valuejson"
 )
 
 // Object is an object of JSON. A text is a tree of nil, bool, json.Number, string,
@@ -126,30 +127,12 @@ func AppendJSON(dst []byte, v any) []byte {
 	panic("avro: no JSON value")
 }
 
+// appendQuoted appends a JSON string. Each byte that is not UTF-8 becomes U+FFFD.
 func appendQuoted(dst []byte, s string) []byte {
-	const hex = "0123456789ABCDEF"
-	dst = append(dst, '"')
-	for _, r := range s {
-		switch {
-		case r == '"' || r == '\\':
-			dst = append(dst, '\\', byte(r))
-		case r == '\n':
-			dst = append(dst, '\\', 'n')
-		case r == '\r':
-			dst = append(dst, '\\', 'r')
-		case r == '\t':
-			dst = append(dst, '\\', 't')
-		case r == '\b':
-			dst = append(dst, '\\', 'b')
-		case r == '\f':
-			dst = append(dst, '\\', 'f')
-		case r < 0x20:
-			dst = append(dst, '\\', 'u', '0', '0', hex[r>>4], hex[r&15])
-		default:
-			dst = utf8.AppendRune(dst, r)
-		}
+	if !utf8.ValidString(s) { // AppendString would escape a character beyond U+FFFF that follows such a byte
+		s = string([]rune(s))
 	}
-	return append(dst, '"')
+	return valuejson.AppendString(dst, s)
 }
 
 // IntNode is a number of JSON.
