@@ -2,6 +2,7 @@ package data
 
 import (
 	"math"
+	"math/big"
 	"testing"
 	"unsafe"
 )
@@ -78,6 +79,23 @@ func TestUnscaledRoundTrip(t *testing.T) {
 		}
 		if len(b) > 1 && (b[0] == 0 && b[1]&0x80 == 0 || b[0] == 0xff && b[1]&0x80 != 0) {
 			t.Errorf("% x is not the shortest form of %d", b, n)
+		}
+	}
+}
+
+func TestLongUnscaledRoundTrip(t *testing.T) {
+	for bits := uint(62); bits < 140; bits++ {
+		for _, sign := range []int64{-1, 1} {
+			for _, step := range []int64{-1, 0, 1} {
+				n := new(big.Int).Lsh(big.NewInt(sign), bits)
+				b := (&Decimal{Unscaled: n.Add(n, big.NewInt(step))}).AppendUnscaled([]byte{7})
+				if d, err := DecimalFromUnscaled(b[1:], 0); err != nil || b[0] != 7 || d.Unscaled.Cmp(n) != 0 {
+					t.Errorf("%d became % x and then %v, %v", n, b, d, err)
+				}
+				if b[1] == 0 && b[2] < 0x80 || b[1] == 0xff && b[2] >= 0x80 {
+					t.Errorf("% x is not the shortest form of %d", b[1:], n)
+				}
+			}
 		}
 	}
 }

@@ -155,16 +155,18 @@ func (d *Decimal) AppendUnscaled(b []byte) []byte {
 		}
 		return b
 	}
-	if u.Sign() > 0 {
-		raw := u.Bytes()
-		if raw[0]&0x80 != 0 {
-			b = append(b, 0)
-		}
-		return append(b, raw...)
+	negative := u.Sign() < 0
+	if negative {
+		u = new(big.Int).Not(u) // not negative; its bits are inverted again below
 	}
-	n := uint(new(big.Int).Not(u).BitLen()/8 + 1)
-	t := new(big.Int).Add(new(big.Int).Lsh(big.NewInt(1), n*8), u)
-	return append(b, t.FillBytes(make([]byte, n))...)
+	start := len(b)
+	b = append(b, make([]byte, u.BitLen()/8+1)...)
+	if u.FillBytes(b[start:]); negative {
+		for i := start; i < len(b); i++ {
+			b[i] = ^b[i]
+		}
+	}
+	return b
 }
 
 // DecimalFromUnscaled is the inverse of [Decimal.AppendUnscaled]. Empty input is

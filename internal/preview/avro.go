@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/linkedin/goavro/v2"
 
 	avro "github.com/troupeio/troupe/codec/avro/schema"
+	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/internal/valuejson"
 )
 
@@ -169,15 +169,14 @@ func avroDecimal(s *avro.Schema, b []byte) (string, bool) {
 			return "", false
 		}
 	}
-	if !s.IsLogical("decimal") || len(b) == 0 || len(b) > longest || scale < 0 || scale > longest {
+	if !s.IsLogical("decimal") || len(b) > longest || scale < 0 || scale > longest {
 		return "", false
 	}
-	n := new(big.Int).SetBytes(b)
-	if b[0] >= 0x80 { // two's complement
-		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
+	d, err := data.DecimalFromUnscaled(b, int32(scale))
+	if err != nil {
+		return "", false
 	}
-	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale)), nil)
-	return new(big.Rat).SetFrac(n, unit).FloatString(scale), true
+	return d.PlainString(), true
 }
 
 // measure checks that Avro data is complete and small before goavro decodes it. goavro allocates what a count in the

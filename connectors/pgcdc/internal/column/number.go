@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"math"
-	"math/big"
-	"math/bits"
 	"strconv"
 	"strings"
 
@@ -193,31 +191,12 @@ func variableScale() Converter {
 		if err != nil {
 			return data.Null, err
 		}
+		d := v.Decimal()
+		unscaled := d.AppendUnscaled(a.Bytes(d.Unscaled.BitLen()/8 + 1)[:0])
 		st, slots := a.Struct(schema)
-		slots[0], slots[1] = data.OfInt32(scale), data.OfBytes(twosComplement(a, v.Decimal().Unscaled))
+		slots[0], slots[1] = data.OfInt32(scale), data.OfBytes(unscaled)
 		return data.OfStruct(st), nil
 	}}
-}
-
-// twosComplement returns the shortest big-endian form of n with a sign bit.
-func twosComplement(a *cdc.Arena, n *big.Int) []byte {
-	if n.IsInt64() {
-		v := n.Int64()
-		out := a.Bytes(bits.Len64(uint64(v^v>>63))/8 + 1)
-		for i := len(out) - 1; i >= 0; i, v = i-1, v>>8 {
-			out[i] = byte(v)
-		}
-		return out
-	}
-	if n.Sign() > 0 {
-		return n.FillBytes(a.Bytes(n.BitLen()/8 + 1))
-	}
-	inverse := new(big.Int).Not(n)
-	out := inverse.FillBytes(a.Bytes(inverse.BitLen()/8 + 1))
-	for i := range out {
-		out[i] = ^out[i]
-	}
-	return out
 }
 
 // money reads only the digits and the sign, so that it works in every locale.
