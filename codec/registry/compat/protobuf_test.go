@@ -49,6 +49,22 @@ func TestProtobuf(t *testing.T) {
 	}
 }
 
+// TestProtobufFieldForms changes the type of a field in declarations that have braces.
+func TestProtobufFieldForms(t *testing.T) {
+	for body, path := range map[string]string{
+		`optional TYPE x = 1 [(confluent.field_meta) = { params: [{ key: "a" }] }, default = 5];`: "#/M/1",
+		`optional group G = 1 [deprecated = true] { optional TYPE x = 2; }`:                       "#/M/G/2",
+		`oneof o { group G = 1 { optional TYPE x = 2; } }`:                                        "#/M/G/2",
+	} {
+		of := func(typ string) *Parsed {
+			return parsed(t, registry.Protobuf, "message M { "+strings.Replace(body, "TYPE", typ, 1)+" }")
+		}
+		if got := kinds(of("double").Reads(of("int32"), Strict)); got != "FIELD_SCALAR_KIND_CHANGED "+path {
+			t.Errorf("%s: got %q", body, got)
+		}
+	}
+}
+
 // TestProtobufImports: messages of other files are compared where a field has them.
 func TestProtobufImports(t *testing.T) {
 	dep := func(field string) registry.Dependency {

@@ -83,7 +83,7 @@ func (p *proto) read(text string, imported bool) error {
 	if err != nil {
 		return err
 	}
-	parser := &protoParser{tokens: tokens, out: p, imported: imported}
+	parser := &protoParser{tokens: withoutOptions(tokens), out: p, imported: imported}
 	if err := parser.body(nil, "", false); err != nil {
 		return err
 	}
@@ -91,6 +91,24 @@ func (p *proto) read(text string, imported bool) error {
 		p.pkg = parser.pkg
 	}
 	return nil
+}
+
+// withoutOptions removes the options in square brackets, whose values can have braces that open no body.
+func withoutOptions(tokens []string) []string {
+	var out []string
+	var open []int // the indexes in out of the brackets that are not closed yet
+	for _, token := range tokens {
+		switch {
+		case token == "]" && len(open) > 0:
+			out, open = out[:open[len(open)-1]], open[:len(open)-1]
+		case token == "[":
+			open = append(open, len(out))
+			out = append(out, token)
+		default:
+			out = append(out, token)
+		}
+	}
+	return out
 }
 
 type protoParser struct {
@@ -150,7 +168,7 @@ func (p *protoParser) take(statement []string, opens bool, m *protoMessage, oneo
 	case named && m != nil && statement[0] == "oneof":
 		m.oneofs = append(m.oneofs, statement[1])
 		return p.body(m, statement[1], true)
-	case m != nil && slices.Index(statement, "group") == len(statement)-4 && len(statement) > 4:
+	case m != nil && slices.Index(statement, "group") == len(statement)-4 && len(statement) >= 4:
 		name := statement[len(statement)-3]
 		inner, err := p.message(name, m)
 		if err != nil {
