@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/codec/javatext"
+	"github.com/troupeio/troupe/internal/scalar"
 )
 
 // ParseDecimal reads a number as new BigDecimal(text) does: a sign, digits with
@@ -110,29 +111,6 @@ func exponent(s string) (int64, bool) {
 // digitOf is Character.digit(c, 10), which knows the digits of all scripts.
 func digitOf(r rune) int { return javatext.Digit(r) }
 
-// decimalLong is BigDecimal.longValue: cut at the point, modulo 2^64.
-func decimalLong(d *data.Decimal) int64 {
-	if d.Scale > 0 && int64(d.Scale) > int64(d.Unscaled.BitLen()) { // more places than digits
-		return 0
-	}
-	if d.Scale <= -64 { // a multiple of 2^64
-		return 0
-	}
-	t := new(big.Int)
-	if d.Scale > 0 {
-		t.Quo(d.Unscaled, pow10(d.Scale))
-	} else {
-		t.Mul(d.Unscaled, pow10(-d.Scale))
-	}
-	low := new(big.Int).And(t.Abs(t), new(big.Int).SetUint64(math.MaxUint64)).Uint64()
-	if d.Unscaled.Sign() < 0 {
-		low = -low
-	}
-	return int64(low)
-}
-
-func pow10(n int32) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
-
 // decimalExact is BigDecimal.longValueExact.
 func decimalExact(d *data.Decimal) (int64, bool) {
 	if d.Unscaled.Sign() == 0 {
@@ -142,14 +120,9 @@ func decimalExact(d *data.Decimal) (int64, bool) {
 	if whole := int64(digits) - int64(d.Scale); whole > 19 || whole <= 0 {
 		return 0, false
 	}
-	t := new(big.Int)
-	if d.Scale > 0 {
-		var rest big.Int
-		if t.QuoRem(d.Unscaled, pow10(d.Scale), &rest); rest.Sign() != 0 {
-			return 0, false
-		}
-	} else {
-		t.Mul(d.Unscaled, pow10(-d.Scale))
+	var t big.Int
+	if !scalar.ShiftBig(&t, d.Unscaled, -int(d.Scale)) {
+		return 0, false
 	}
 	return t.Int64(), t.IsInt64()
 }
@@ -175,18 +148,9 @@ func isNumber(v data.Value) bool {
 func longOf(v data.Value) int64 {
 	switch v.Kind() {
 	case data.KindDecimal:
-		return decimalLong(v.Decimal())
+		return scalar.DecimalToInt64(v.Decimal())
 	case data.KindFloat32, data.KindFloat64:
-		switch f := v.Float(); {
-		case f != f:
-			return 0
-		case f >= math.MaxInt64:
-			return math.MaxInt64
-		case f <= math.MinInt64:
-			return math.MinInt64
-		default:
-			return int64(f)
-		}
+		return scalar.FloatToInt64(v.Float())
 	}
 	return v.Int()
 }
@@ -194,11 +158,10 @@ func longOf(v data.Value) int64 {
 // intOf is Number.intValue: a float that is too large becomes the largest int, any
 // other number is cut off.
 func intOf(v data.Value) int32 {
-	n := longOf(v)
 	if v.Kind() == data.KindFloat32 || v.Kind() == data.KindFloat64 {
-		n = max(math.MinInt32, min(n, math.MaxInt32))
+		return scalar.FloatToInt32(v.Float())
 	}
-	return int32(n)
+	return int32(longOf(v))
 }
 
 // doubleOf is Number.doubleValue.

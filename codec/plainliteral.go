@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/internal/scalar"
 )
 
 // plainLiteral reads what needs no parser, which is most of what headers hold: text
@@ -69,22 +70,13 @@ func hasDelimiter(text string) bool {
 	return false
 }
 
-// powersOfTen are those that a number of 18 digits can be a multiple of.
-var powersOfTen = func() (p [19]uint64) {
-	p[0] = 1
-	for i := range p[1:] {
-		p[i+1] = p[i] * 10
-	}
-	return p
-}()
-
 // narrowestOf is narrowest for a number that was taken apart; text is the whole.
 func narrowestOf(n numberText, text string) typed {
-	if n.long || n.scale < 0 || n.scale >= int64(len(powersOfTen)) {
+	if n.long || n.scale < 0 || n.scale > scalar.MaxPow10 {
 		d, _ := ParseDecimal(text)
 		return narrowest(d)
 	}
-	if unit := powersOfTen[n.scale]; n.digits%unit == 0 {
+	if unit := uint64(scalar.Pow10(int(n.scale))); n.digits%unit == 0 {
 		n.digits /= unit
 		return narrowestInt(n.signed())
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/internal/calendar"
+	"github.com/troupeio/troupe/internal/scalar"
 )
 
 // The schemas whose types the named conversions ask for.
@@ -249,7 +250,7 @@ func asLong(v data.Value, from *data.Schema) (int64, error) {
 	}
 	if v.Kind() == data.KindString {
 		if d, ok := ParseDecimal(v.Str()); ok {
-			return decimalLong(d), nil
+			return scalar.DecimalToInt64(d), nil
 		}
 	}
 	if from == nil {

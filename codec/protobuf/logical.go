@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/internal/calendar"
+	"github.com/troupeio/troupe/internal/scalar"
 )
 
 const (
@@ -148,13 +149,8 @@ func rounded(d *data.Decimal, digits int) *data.Decimal {
 	if digits <= 0 || drop <= 0 {
 		return d
 	}
-	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(drop)), nil)
-	half := new(big.Int).Rsh(unit, 1)
-	u := new(big.Int).Abs(d.Unscaled)
-	u.Quo(u.Add(u, half), unit)
-	if d.Unscaled.Sign() < 0 {
-		u.Neg(u)
-	}
+	u := new(big.Int)
+	scalar.RoundBig(u, d.Unscaled, -drop)
 	// 9.99 has become 10.0: one digit too many, and its last is zero.
 	return rounded(&data.Decimal{Unscaled: u, Scale: d.Scale - int32(drop)}, digits) //nolint:gosec // fewer than there are digits
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/codec/javatext"
+	"github.com/troupeio/troupe/internal/scalar"
 )
 
 const msPerDay = 86_400_000
@@ -99,19 +100,19 @@ func castInt(v data.Value, to data.Type) data.Value {
 func castFloat(f float64, to data.Type) data.Value {
 	switch to {
 	case data.Int8:
-		return data.OfInt8(int8(floatToInt32(f)))
+		return data.OfInt8(int8(scalar.FloatToInt32(f)))
 	case data.Int16:
-		return data.OfInt16(int16(floatToInt32(f)))
+		return data.OfInt16(int16(scalar.FloatToInt32(f)))
 	case data.Int32:
-		return data.OfInt32(floatToInt32(f))
+		return data.OfInt32(scalar.FloatToInt32(f))
 	case data.Int64:
-		return data.OfInt64(floatToInt64(f))
+		return data.OfInt64(scalar.FloatToInt64(f))
 	case data.Float32:
 		return data.OfFloat32(float32(f))
 	case data.Float64:
 		return data.OfFloat64(f)
 	}
-	return data.OfBool(floatToInt64(f) != 0)
+	return data.OfBool(scalar.FloatToInt64(f) != 0)
 }
 
 func castDecimal(d *data.Decimal, to data.Type) data.Value {
@@ -123,7 +124,7 @@ func castDecimal(d *data.Decimal, to data.Type) data.Value {
 		f, _ := strconv.ParseFloat(d.String(), 64)
 		return data.OfFloat64(f)
 	}
-	return castInt(data.OfInt64(decimalToInt64(d)), to)
+	return castInt(data.OfInt64(scalar.DecimalToInt64(d)), to)
 }
 
 var intBits = map[data.Type]int{data.Int8: 8, data.Int16: 16, data.Int32: 32, data.Int64: 64}

@@ -3,13 +3,10 @@ package transforms
 import (
 	"errors"
 	"math"
-	"math/big"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf16"
 
-	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/codec/javatext"
 	"github.com/troupeio/troupe/connectors"
 )
@@ -56,38 +53,11 @@ func trim(s string) string {
 	return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' })
 }
 
-// stringHash is String.hashCode.
-func stringHash(s string) uint32 {
-	var h uint32
-	for _, r := range s {
-		if r > 0xffff {
-			hi, lo := utf16.EncodeRune(r)
-			h = (31*h+uint32(hi))*31 + uint32(lo)
-			continue
-		}
-		h = 31*h + uint32(r)
-	}
-	return h
-}
-
 // hashMapOrder returns the distinct keys in the order in which a HashMap that
 // they were put into one after another gives them out. What depends on it is
 // which of two renames to one name wins, and which of two errors shows.
 func hashMapOrder(keys []string) []string {
-	size := uint32(16)
-	for float64(len(keys)) > 0.75*float64(size) {
-		size *= 2
-	}
-	out := make([]string, 0, len(keys))
-	for bucket := range size {
-		for _, k := range keys {
-			h := stringHash(k)
-			if (h^h>>16)&(size-1) == bucket {
-				out = append(out, k)
-			}
-		}
-	}
-	return out
+	return javatext.HashOrder(keys, javatext.GrownBuckets(len(keys)))
 }
 
 // distinct returns the strings of a list without those that were there before.
@@ -158,48 +128,4 @@ func parseFloat(s string, bits int) (float64, bool) {
 		return 0, false
 	}
 	return f, true
-}
-
-// decimalToInt64 is BigDecimal.longValue: the low 64 bits of the integer part.
-func decimalToInt64(d *data.Decimal) int64 {
-	n := d.Unscaled
-	switch {
-	case d.Scale <= -64:
-		return 0 // a multiple of 2^64
-	case d.Scale < 0:
-		n = new(big.Int).Mul(n, new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(-d.Scale)), nil))
-	case d.Scale > 0:
-		if int64(d.Scale) > int64(n.BitLen()) { // fewer digits than fraction digits
-			return 0
-		}
-		n = new(big.Int).Quo(n, new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(d.Scale)), nil))
-	}
-	low := new(big.Int).And(n, new(big.Int).SetUint64(math.MaxUint64))
-	return int64(low.Uint64())
-}
-
-// floatToInt32 and floatToInt64 are Java's narrowing: towards zero, NaN is 0,
-// what is too large is the largest.
-func floatToInt32(f float64) int32 {
-	switch {
-	case f != f:
-		return 0
-	case f >= math.MaxInt32:
-		return math.MaxInt32
-	case f <= math.MinInt32:
-		return math.MinInt32
-	}
-	return int32(f)
-}
-
-func floatToInt64(f float64) int64 {
-	switch {
-	case f != f:
-		return 0
-	case f >= math.MaxInt64:
-		return math.MaxInt64
-	case f <= math.MinInt64:
-		return math.MinInt64
-	}
-	return int64(f)
 }

@@ -84,20 +84,6 @@ func TestNumbersOfText(t *testing.T) {
 	}
 }
 
-func TestDecimalsNarrow(t *testing.T) {
-	for _, row := range []struct {
-		d    *data.Decimal
-		want int64
-	}{
-		{data.NewDecimal(-199, 2), -1}, {data.NewDecimal(5, -3), 5000}, {data.NewDecimal(5, 400), 0}, {data.NewDecimal(math.MaxInt64, -1), -10},
-		{data.NewDecimal(7, -64), 0}, {data.NewDecimal(7, math.MinInt32), 0}, {data.NewDecimal(7, math.MaxInt32), 0},
-	} {
-		if got := decimalToInt64(row.d); got != row.want {
-			t.Errorf("%v: got %d, want %d", row.d, got, row.want)
-		}
-	}
-}
-
 func TestHashMapOrder(t *testing.T) {
 	// By the hash codes: "a" is 97, bucket 1 of 16; "b" 2; "q" 113, bucket 1 after "a"; "Aa" and "BB" have the same one.
 	got := hashMapOrder([]string{"q", "b", "BB", "a", "Aa"})

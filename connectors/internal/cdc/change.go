@@ -203,13 +203,16 @@ func (e *Emitter) addChange(c *Change, p parts) {
 	}
 }
 
+// keptScratch is the largest buffer for keys that the emitter keeps between changes, in bytes.
+const keptScratch = 16 << 10
+
 // beginSeries prepares for a change that may have several records.
 func (e *Emitter) beginSeries(s *series, p parts) {
 	c := s.change
 	s.count, s.previous = p.count(), e.current
 	e.scratch = c.Table.AppendKey(append(append(e.scratch[:0], byte(c.Op), byte(s.count)), c.Table.name...), c.Before)
 	s.previous.sent.change = crc32.ChecksumIEEE(e.scratch)
-	if cap(e.scratch) > lastTextChunk {
+	if cap(e.scratch) > keptScratch {
 		e.scratch = nil
 	}
 	if e.current.sent.change == s.previous.sent.change {

@@ -7,6 +7,7 @@ import (
 	"unicode"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/internal/scalar"
 )
 
 // plainInt reads digits with or without a sign, up to 18 of them.
@@ -33,46 +34,17 @@ func plainInt(b []byte) (n int64, ok bool) {
 // plainDecimal is plainInt for digits with a point: it returns the unscaled value. It
 // leaves to others what has more places than the scale, or too many digits.
 func plainDecimal(b []byte, t *Type) (n int64, ok bool) {
-	digits := b
+	width := len(b)
 	if b[0] == '-' || b[0] == '+' {
-		digits = b[1:]
+		width--
 	}
-	places, point := 0, false
-	for _, c := range digits {
-		switch {
-		case c >= '0' && c <= '9':
-			n = n*10 + int64(c-'0')
-			if point {
-				places++
-			}
-		case c == '.' && !point:
-			point = true
-		default:
-			return 0, false
-		}
-	}
-	if len(digits) == 0 || len(digits) == 1 && point || places > t.scale || len(digits)+t.scale-places > 18 {
+	d, ok := scalar.ScanDigits(b)
+	if !ok || d.Places > t.scale || width+t.scale-d.Places > scalar.MaxPow10 {
 		return 0, false
 	}
-	for range t.scale - places {
-		n *= 10
-	}
-	if t.digits > 0 && t.digits < 18 && n >= powersOfTen[t.digits] {
-		return 0, false
-	}
-	if b[0] == '-' {
-		n = -n
-	}
-	return n, true
+	n, ok = d.Unscaled(t.scale)
+	return n, ok && (t.digits <= 0 || t.digits >= scalar.MaxPow10 || max(n, -n) < scalar.Pow10(t.digits))
 }
-
-var powersOfTen = func() (t [18]int64) {
-	t[0] = 1
-	for i := range t[1:] {
-		t[i+1] = 10 * t[i]
-	}
-	return t
-}()
 
 // number is what the text of a number says, in digits alone.
 type number struct {

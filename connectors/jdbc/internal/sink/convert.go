@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	jsonconverter "github.com/troupeio/troupe/codec/json"
+	"github.com/troupeio/troupe/internal/scalar"
 )
 
 // converter turns a value that is not null into the kind that its column takes. It fails if the value would change.
@@ -278,13 +279,13 @@ func parseDecimal(s string) *data.Decimal {
 		}
 		s, exponent = s[:i], int(n)
 	}
-	whole, fraction, _ := strings.Cut(s, ".")
-	if len(s) > largestScale || strings.ContainsAny(fraction, "+-") {
+	text := data.OfString(s).Bytes() // not a copy
+	digits, ok := scalar.ScanDigits(text)
+	if !ok || len(s) > largestScale {
 		return nil
 	}
-	unscaled, ok := new(big.Int).SetString(whole+fraction, 10)
-	d := &data.Decimal{Unscaled: unscaled, Scale: int32(len(fraction) - exponent)}
-	if !ok || checkScale(d) != nil {
+	d := &data.Decimal{Unscaled: digits.Big(text), Scale: int32(digits.Places - exponent)}
+	if checkScale(d) != nil {
 		return nil
 	}
 	return d
@@ -292,11 +293,7 @@ func parseDecimal(s string) *data.Decimal {
 
 // rescale returns d with another scale, and whether it is still the same number. d has passed checkScale.
 func rescale(d *data.Decimal, scale int) (*data.Decimal, bool) {
-	by := int64(d.Scale) - int64(scale)
-	power := new(big.Int).Exp(big.NewInt(10), big.NewInt(max(by, -by)), nil)
-	if by <= 0 {
-		return &data.Decimal{Unscaled: power.Mul(d.Unscaled, power), Scale: int32(scale)}, true
-	}
-	quotient, rest := new(big.Int).QuoRem(d.Unscaled, power, new(big.Int))
-	return &data.Decimal{Unscaled: quotient, Scale: int32(scale)}, rest.Sign() == 0
+	unscaled := new(big.Int)
+	exact := scalar.ShiftBig(unscaled, d.Unscaled, scale-int(d.Scale))
+	return &data.Decimal{Unscaled: unscaled, Scale: int32(scale)}, exact
 }

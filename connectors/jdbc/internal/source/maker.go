@@ -9,81 +9,30 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/internal/calendar"
-)
-
-// Sizes of the pieces in which text is kept, bytes. They begin small, as a table may
-// have a row now and then.
-const (
-	firstText = 512
-	mostText  = 16 << 10
-	ownText   = 2 << 10 // longer values have an allocation of their own
+	"github.com/troupeio/troupe/internal/scalar"
 )
 
 // maker makes values that outlive the row that they were read from, a few allocations
 // for many rows.
 type maker struct {
 	data.Arena
+	scalar.Chunks
 	*clock
-	stamp    func(m *maker, i instant) (data.Value, error) // of a timestamp
-	mapping  string                                        // numeric.mapping
-	text     []byte
-	piece    int
-	decimals data.Chunks[smallDecimal]
+	stamp   func(m *maker, i instant) (data.Value, error) // of a timestamp
+	mapping string                                        // numeric.mapping
 }
-
-// smallDecimal is a decimal of up to 64 bits in one piece.
-type smallDecimal struct {
-	d    data.Decimal
-	n    big.Int
-	word [1]big.Word
-}
-
-// room returns n bytes to be written by the caller.
-func (m *maker) room(n int) []byte {
-	if n > len(m.text) {
-		if n > ownText {
-			return make([]byte, n)
-		}
-		m.piece = min(max(2*m.piece, firstText, n), mostText)
-		m.text = make([]byte, m.piece)
-	}
-	b := m.text[:n:n]
-	m.text = m.text[n:]
-	return b
-}
-
-func (m *maker) copied(b []byte) []byte {
-	c := m.room(len(b))
-	copy(c, b)
-	return c
-}
-
-// str makes a string of text that is known to be UTF-8.
-func (m *maker) str(b []byte) data.Value { return data.OfText(m.copied(b)) }
 
 var errNotUTF8 = errors.New("it is text that is not valid UTF-8")
 
-// checked is str for text that may not be UTF-8.
+// checked returns a string value with a copy of b, which must be valid UTF-8.
 func (m *maker) checked(b []byte) (data.Value, error) {
 	if !utf8.Valid(b) {
 		return data.Null, errNotUTF8
 	}
-	return m.str(b), nil
+	return m.Text(b), nil
 }
 
-func (m *maker) bytes(b []byte) data.Value { return data.OfBytes(m.copied(b)) }
-
-// decimal makes unscaled × 10^-scale.
-func (m *maker) decimal(unscaled int64, scale int32) data.Value {
-	d := &m.decimals.Take(1)[0]
-	d.word[0] = big.Word(max(unscaled, -unscaled)) // of the least int64 too
-	d.n.SetBits(d.word[:])
-	if unscaled < 0 {
-		d.n.Neg(&d.n)
-	}
-	d.d = data.Decimal{Unscaled: &d.n, Scale: scale}
-	return data.OfDecimal(&d.d)
-}
+func (m *maker) bytes(b []byte) data.Value { return data.OfBytes(m.Copy(b)) }
 
 // stamps says what a timestamp becomes, by timestamp.granularity.
 var stamps = map[string]struct {
@@ -123,12 +72,12 @@ func (m *maker) number(i instant, perSecond int64) (data.Value, error) {
 	v, err := sinceEpoch(i, perSecond)
 	switch {
 	case err == nil:
-		return m.str(strconv.AppendInt(b[:0], v.Int(), 10)), nil
+		return m.Text(strconv.AppendInt(b[:0], v.Int(), 10)), nil
 	case i.infinite():
 		return data.Null, err
 	}
 	n := new(big.Int).Mul(big.NewInt(i.sec), big.NewInt(perSecond))
-	return m.str(n.Add(n, big.NewInt(i.nsec/(1e9/perSecond))).Append(b[:0], 10)), nil
+	return m.Text(n.Add(n, big.NewInt(i.nsec/(1e9/perSecond))).Append(b[:0], 10)), nil
 }
 
 func (m *maker) iso(i instant, digits int) (data.Value, error) {
@@ -136,7 +85,7 @@ func (m *maker) iso(i instant, digits int) (data.Value, error) {
 		return data.Null, errGranularity
 	}
 	var b [40]byte
-	return m.str(m.appendShown(b[:0], i, 'T', digits)), nil
+	return m.Text(m.appendShown(b[:0], i, 'T', digits)), nil
 }
 
 // appendShown writes what the clock on the wall shows, with so many digits of a second.

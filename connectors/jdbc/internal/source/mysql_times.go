@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/internal/calendar"
 )
 
 var (
@@ -24,60 +25,19 @@ func (w wall) on(c *clock) instant {
 	return instant{c.day(w.year, w.month, w.day)*daySeconds + w.second, w.nsec}
 }
 
-// two reads two digits, −1 if they are none.
-func two(b []byte) int {
-	if len(b) < 2 || b[0]-'0' > 9 || b[1]-'0' > 9 {
-		return -1
-	}
-	return int(b[0]-'0')*10 + int(b[1]-'0')
-}
-
 // parseDateTime reads 2006-01-02, or 2006-01-02 15:04:05 with a fraction or without.
 func parseDateTime(b []byte) (w wall, err error) {
-	if len(b) < 10 || b[4] != '-' || b[7] != '-' {
-		return w, errNoDate
-	}
-	century, year := two(b), two(b[2:])
-	w.year, w.month, w.day = century*100+year, two(b[5:]), two(b[8:])
-	if century < 0 || year < 0 || w.month < 0 || w.month > 12 || w.day < 0 || w.day > 31 {
+	var ok bool
+	if w.year, w.month, w.day, ok = calendar.ParseDate(b); !ok || w.month > 12 || w.day > 31 {
 		return w, errNoDate
 	}
 	if len(b) == 10 {
 		return w, nil
 	}
-	w.second, w.nsec, err = parseTime(b[11:])
-	return w, err
-}
-
-// parseTime reads 15:04:05 with a fraction or without; there may be any number of hours.
-func parseTime(b []byte) (second, nsec int64, err error) {
-	hours := 0
-	i := 0
-	for ; i < len(b) && b[i]-'0' <= 9 && i < 4; i++ {
-		hours = hours*10 + int(b[i]-'0')
+	if w.second, w.nsec, ok = calendar.ParseTime(b[11:]); !ok {
+		return w, errNoTime
 	}
-	rest := b[i:]
-	if i == 0 || len(rest) < 6 || rest[0] != ':' || rest[3] != ':' {
-		return 0, 0, errNoTime
-	}
-	m, s := two(rest[1:]), two(rest[4:])
-	if m < 0 || s < 0 {
-		return 0, 0, errNoTime
-	}
-	second = int64(hours*3600 + m*60 + s)
-	if rest = rest[6:]; len(rest) == 0 {
-		return second, 0, nil
-	}
-	if rest[0] != '.' || len(rest) > 10 {
-		return 0, 0, errNoTime
-	}
-	for _, c := range rest[1:] {
-		if c-'0' > 9 {
-			return 0, 0, errNoTime
-		}
-		nsec = nsec*10 + int64(c-'0')
-	}
-	return second, nsec * pow10[10-len(rest)], nil
+	return w, nil
 }
 
 // mysqlTimes are the types of dates and times.
@@ -142,9 +102,9 @@ func daysIn(year, month int) int {
 
 // mysqlTimeOfDay reads a TIME, which unlike Connect's Time can be longer than a day or negative.
 func mysqlTimeOfDay(m *maker, b []byte) (data.Value, error) {
-	second, nsec, err := parseTime(b)
+	second, nsec, ok := calendar.ParseTime(b)
 	ms := second*1000 + nsec/1e6
-	if err != nil || ms > daySeconds*1000 {
+	if !ok || ms > daySeconds*1000 {
 		return data.Null, errNoTime
 	}
 	return data.OfDate(m.clock.time(ms)), nil

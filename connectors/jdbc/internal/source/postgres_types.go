@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/internal/scalar"
 )
 
 // postgresColumn is a column with what reads its values.
@@ -37,7 +38,7 @@ func (c *postgresColumn) reads(binary bool, f func(*maker, []byte) (data.Value, 
 
 func (c *postgresColumn) text() {
 	c.is(data.String)
-	c.reads(false, func(m *maker, b []byte) (data.Value, error) { return m.str(b), nil })
+	c.reads(false, func(m *maker, b []byte) (data.Value, error) { return m.Text(b), nil })
 }
 
 // typed sets what a column of a type becomes: what the JDBC connector makes of it. money
@@ -130,14 +131,14 @@ func (c *postgresColumn) become(conf *Config, f form) {
 func (c *postgresColumn) money(places int) {
 	c.is(data.Float64)
 	c.exact = func(m *maker, b []byte, scale int) (data.Value, error) {
-		return m.decimal(int64(big64(b)), int32(scale)), nil
+		return m.Decimal(int64(big64(b)), int32(scale)), nil
 	}
 	c.reads(true, func(_ *maker, b []byte) (data.Value, error) {
 		n := int64(big64(b))
-		if n >= pow10[doubleDigits] || n <= -pow10[doubleDigits] {
+		if n >= scalar.Pow10(doubleDigits) || n <= -scalar.Pow10(doubleDigits) {
 			return data.Null, needsDecimal(places)
 		}
-		return data.OfFloat64(float64(n) / float64(pow10[places])), nil
+		return data.OfFloat64(float64(n) / float64(scalar.Pow10(places))), nil
 	})
 }
 
@@ -190,7 +191,7 @@ func (c *postgresColumn) bits(n int32) {
 
 // bitDigits reads a bit string as the bytes of its digits.
 func bitDigits(m *maker, b []byte) (data.Value, error) {
-	text := m.room(int(big32(b)))
+	text := m.Bytes(int(big32(b)))
 	for i := range text {
 		text[i] = '0' + b[4+i/8]>>(7-i%8)&1
 	}

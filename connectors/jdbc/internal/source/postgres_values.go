@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/internal/calendar"
+	"github.com/troupeio/troupe/internal/scalar"
 )
 
 func big16(b []byte) uint16 { return binary.BigEndian.Uint16(b) }
@@ -90,11 +91,8 @@ func (m *maker) postgresNumeric(b []byte, scale int) (data.Value, error) {
 		if sign == negative {
 			n = -n
 		}
-		if n, ok, err := shift(n, exponent); ok || err != nil {
-			if err != nil {
-				return data.Null, needsDecimal(places)
-			}
-			return m.decimal(n, int32(scale)), nil
+		if n, ok := scalar.Shift(n, exponent); ok {
+			return m.Decimal(n, int32(scale)), nil
 		}
 	}
 	n, base := new(big.Int), big.NewInt(10000)
@@ -105,8 +103,7 @@ func (m *maker) postgresNumeric(b []byte, scale int) (data.Value, error) {
 	if sign == negative {
 		n.Neg(n)
 	}
-	n, err := shiftBig(n, exponent)
-	if err != nil {
+	if !scalar.ShiftBig(n, n, exponent) {
 		return data.Null, needsDecimal(places)
 	}
 	return data.OfDecimal(&data.Decimal{Unscaled: n, Scale: int32(scale)}), nil

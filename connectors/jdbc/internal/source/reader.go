@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/database"
+	"github.com/troupeio/troupe/internal/scalar"
 )
 
 var (
@@ -363,11 +364,12 @@ func (r *reader) identity(v data.Value) (int64, error) {
 		return v.Int(), nil
 	case data.KindDecimal:
 		d := v.Decimal()
-		whole, err := d.Unscaled, error(nil)
+		whole, exact := d.Unscaled, true
 		if d.Scale != 0 { // a bare numeric has a scale, although its values can be whole numbers
-			whole, err = shiftBig(new(big.Int).Set(whole), -int(d.Scale))
+			whole = new(big.Int)
+			exact = scalar.ShiftBig(whole, d.Unscaled, -int(d.Scale))
 		}
-		if err == nil && whole.IsInt64() {
+		if exact && whole.IsInt64() {
 			return whole.Int64(), nil
 		}
 		problem = "has decimal places, or a value beyond 64 bits"

@@ -156,7 +156,7 @@ func sqlserverTyped(c *sqlColumn, precision, scale int, conf *Config) {
 		c.text()
 	case "UNIQUEIDENTIFIER":
 		c.is(data.String)
-		c.read = func(m *maker, v driver.Value) (data.Value, error) { return m.str(guid(textOf(v))), nil }
+		c.read = func(m *maker, v driver.Value) (data.Value, error) { return m.Text(guid(textOf(v))), nil }
 	case "DATE":
 		c.date()
 		c.instant = sqlserverInstant

@@ -137,40 +137,22 @@ func fullYear(y int) int {
 
 // parseDate reads "2006-01-02", with an optional " 15:04:05" and fraction.
 func parseDate(text []byte, c *Cell) bool {
-	if len(text) < 10 {
-		return false
-	}
-	y, okYear := parseInteger(text[:4])
-	m, okMonth := parseInteger(text[5:7])
-	d, okDay := parseInteger(text[8:10])
-	var micros int64
-	ok := okYear && okMonth && okDay
+	y, m, d, ok := calendar.ParseDate(text)
+	var seconds, nanos int64
 	if ok && len(text) > 10 {
-		micros, ok = parseDuration(text[11:])
+		seconds, nanos, ok = calendar.ParseTime(text[11:])
 	}
-	seconds := micros / microsPerSecond
 	*c = Cell{Kind: Date, Year: uint16(y), Month: uint8(m), Day: uint8(d), Hour: uint8(seconds / 3600),
-		Minute: uint8(seconds / 60 % 60), Second: uint8(seconds % 60), Micro: uint32(micros % microsPerSecond)}
+		Minute: uint8(seconds / 60 % 60), Second: uint8(seconds % 60), Micro: uint32(nanos / 1000)}
 	return ok
 }
 
 // parseDuration reads "-838:59:59" with an optional fraction, and returns microseconds.
 func parseDuration(text []byte) (int64, bool) {
 	text, negative := bytes.CutPrefix(text, []byte("-"))
-	colon := bytes.IndexByte(text, ':')
-	if colon < 0 || len(text) < colon+6 {
-		return 0, false
-	}
-	h, okHour := parseInteger(text[:colon])
-	m, okMinute := parseInteger(text[colon+1 : colon+3])
-	s, okSecond := parseInteger(text[colon+4 : colon+6])
-	var micros int64
-	ok := okHour && okMinute && okSecond
-	if fraction := text[min(colon+7, len(text)):min(colon+13, len(text))]; ok && len(fraction) > 0 {
-		micros, ok = parseInteger(fraction)
-		micros *= int64(math.Pow10(6 - len(fraction)))
-	}
-	if micros += (h*3600 + m*60 + s) * microsPerSecond; negative {
+	seconds, nanos, ok := calendar.ParseTime(text)
+	micros := seconds*microsPerSecond + nanos/1000
+	if negative {
 		micros = -micros
 	}
 	return micros, ok
