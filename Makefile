@@ -24,8 +24,7 @@ PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 win
   bench lint api size vulncheck fmt docs pictures host-jar clean
 
 build:
-	@[ -e bin/troupe ] || echo 'Building Troupe. The first time takes some minutes and prints nothing meanwhile.'
-	$(GO) build -ldflags '$(LDFLAGS)' -o bin/troupe .
+	@GO='$(GO)' scripts/build.sh -ldflags '$(LDFLAGS)' -o bin/troupe
 
 run: build
 	bin/troupe dev
@@ -228,7 +227,8 @@ golden-converters:
 cross:
 	@for platform in $(PLATFORMS); do \
 	  echo "building for $$platform"; os=$${platform%/*} arch=$${platform#*/}; \
-	  GOOS=$$os GOARCH=$$arch $(GO) build -ldflags '$(LDFLAGS)' -o bin/troupe-$$os-$$arch$$([ $$os = windows ] && echo .exe) . || exit 1; \
+	  GOOS=$$os GOARCH=$$arch GO='$(GO)' scripts/build.sh -ldflags '$(LDFLAGS)' \
+	    -o bin/troupe-$$os-$$arch$$([ $$os = windows ] && echo .exe) || exit 1; \
 	done
 
 # The benchmark's quick form checks the records that arrive, and compares no speeds.
