@@ -5,7 +5,9 @@ COMMIT := $(shell git rev-parse --short=16 HEAD 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X github.com/troupeio/troupe/cmd.commit=$(COMMIT)
 # The program, the tests and the linter use the same flags, so that they share the build cache.
 # Without gRPC's debug pages, which nothing serves, the linker can drop unused methods: 7 MB.
-TAGS := grpcnotrace
+# Without pgx's default types, which only serve non-string values of a type that pgx does not know, its package pgtype
+# compiles in half the time.
+TAGS := grpcnotrace,nopgxregisterdefaulttypes
 # FAMILIES='pgcdc jdbc' builds only these optional connectors, and FAMILIES=none builds none of them.
 ifdef FAMILIES
 comma := ,
