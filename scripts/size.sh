@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Checks bin/troupe against the limits on its size and on the allocations of its package initialisers. Then checks that
-# the minimal build compiles, and that no connector family links a database driver that it does not need.
+# it imports no costly package that only tests need, that the minimal build compiles, and that no connector family links
+# a database driver that it does not need.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -21,7 +22,12 @@ limit "size of bin/troupe" "$(wc -c <bin/troupe)" 80
 limit "allocations of package initialisers" \
   "$(GODEBUG=inittrace=1 bin/troupe version 2>&1 | awk '$1 == "init" { n += $(NF-3) } END { print n + 0 }')" 6
 
-minimal=grpcnotrace,troupe_minimal
+# The program needs only small packages of these modules. Their large packages would slow down the first build.
+test_only='^github.com/(parquet-go/parquet-go|go-mysql-org/go-mysql/replication|pingcap/tidb/pkg/parser)$'
+got=$(go list -deps . | { grep -E "$test_only" || true; } | xargs)
+[ -z "$got" ] || fail "the program imports [$got], which only tests may import"
+
+minimal=grpcnotrace,nopgxregisterdefaulttypes,troupe_minimal
 drivers='^(github.com/jackc/pgx/v5|github.com/go-sql-driver/mysql|github.com/microsoft/go-mssqldb|modernc.org/sqlite)$'
 # links TAGS DRIVER compares the drivers that a build links with the expected one.
 links() {
