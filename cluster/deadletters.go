@@ -12,6 +12,8 @@ type Letters struct {
 	Topic   string   `json:"topic"`
 	Letters []Letter `json:"letters"`
 	Next    *string  `json:"next"` // asks for older ones; nil: there are none
+	// End marks the end of the queue at the time of this page; see [DiscardRequest].
+	End string `json:"end"`
 }
 
 // Letter is a record that a connector could not take.
@@ -19,6 +21,7 @@ type Letter struct {
 	ID        string     `json:"id"`
 	Tries     int        `json:"tries"`
 	Replayed  bool       `json:"replayed"`
+	Discarded bool       `json:"discarded"`
 	At        *time.Time `json:"failed_at"` // nil: it isn't known
 	Partition int32      `json:"partition"` // in the queue
 	Offset    int64      `json:"offset"`
@@ -53,7 +56,7 @@ type LetterQuery struct {
 	Before string // Next of the page before; "": the newest
 	Task   *int   // nil: of all
 	Stage  string // "": all
-	All    bool   // also those that were replayed
+	All    bool   // also those that were replayed or discarded
 }
 
 // ReplayRequest chooses dead letters to be sent through their connector's pipeline again.
@@ -74,11 +77,27 @@ type ReplayAnswer struct {
 	Next *string `json:"next"`
 }
 
+// DiscardRequest chooses dead-letter records that will never be replayed.
+type DiscardRequest struct {
+	Letters []string `json:"letters"` // their ids; nil: see All
+	All     bool     `json:"all"`
+	// End is the [Letters.End] of a listing. Records that arrived later are kept. All requires it.
+	End  string  `json:"end"`
+	Next *string `json:"next"` // from the previous response; nil in the first request
+}
+
+// DiscardResult is the result of a [DiscardRequest].
+type DiscardResult struct {
+	Discarded int64 `json:"discarded"`
+	// Next continues a request that ran out of time. It is nil when the request is complete.
+	Next *string `json:"next"`
+}
+
 // letterOwnerSuffix makes a name that no connector can have.
 const letterOwnerSuffix = "\tdead letters"
 
 // LetterOwner returns the name under which the offset store records which of a connector's dead letters were
-// replayed.
+// replayed or discarded.
 func LetterOwner(connector string) string { return connector + letterOwnerSuffix }
 
 // IsLetterOwner reports whether a name in the offset store comes from [LetterOwner].

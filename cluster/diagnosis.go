@@ -61,6 +61,8 @@ type Explanation struct {
 	DeadLetters *int64 `json:"dead_letters"`
 	// DeadLettersCapped reports that the count stopped early, so there may be more.
 	DeadLettersCapped bool `json:"dead_letters_capped,omitempty"`
+	// DeadLettersDiscarded counts the records that users have discarded. It is 0 while DeadLetters is nil.
+	DeadLettersDiscarded int64 `json:"dead_letters_discarded,omitempty"`
 	// Silent are the nodes that did not report their tasks.
 	Silent []string `json:"silent_nodes"`
 }

@@ -149,6 +149,10 @@ type Watcher interface {
 	Letters(ctx context.Context, name string, q LetterQuery) (Letters, error)
 	// Replay sends dead letters through their connector's pipeline again.
 	Replay(ctx context.Context, name string, req ReplayRequest) (ReplayAnswer, error)
+	// Discard gives up dead-letter records, so that they no longer await replay.
+	Discard(ctx context.Context, name string, req DiscardRequest) (DiscardResult, error)
+	// Discarded returns the number of dead-letter records that were discarded under a connector's name.
+	Discarded(ctx context.Context, name string) (int64, error)
 	// Signal delivers a signal to a connector's task. It succeeds once the task has stored the request in its offset.
 	Signal(ctx context.Context, name string, s capture.Signal) (capture.Response, error)
 }

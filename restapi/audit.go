@@ -11,6 +11,8 @@ import (
 type Audit struct {
 	Name string `json:"name"`
 	Account
+	// Discarded counts the dead-letter records that users have given up. A reset of the offsets does not reset it.
+	Discarded  int64            `json:"discarded"`
 	Partitions []PartitionAudit `json:"partitions"`
 }
 
@@ -54,6 +56,9 @@ func (a *watchAPI) audit(w http.ResponseWriter, r *request) {
 			return err
 		}
 		out := Audit{Name: name, Partitions: []PartitionAudit{}}
+		if out.Discarded, err = watcher.Discarded(ctx, name); err != nil {
+			return err
+		}
 		for _, p := range accounts {
 			one := PartitionAudit{Partition: encodeValue(p.Partition), Offset: encodeValue(p.Offset)}
 			if of := p.Account; of != nil {

@@ -79,3 +79,32 @@ func (a *watchAPI) replay(w http.ResponseWriter, r *request) {
 		return err
 	})
 }
+
+// discard serves POST /connectors/{connector}/dlq/discard.
+func (a *watchAPI) discard(w http.ResponseWriter, r *request) {
+	a.runner.within(w, r, func(ctx context.Context) error {
+		b, err := readBody(r)
+		if err != nil {
+			return err
+		}
+		if len(b) > maxAuditBody {
+			return cluster.Errorf(http.StatusBadRequest,
+				"The request has %d bytes, but the audit log records at most %d. Name fewer records",
+				len(b), maxAuditBody)
+		}
+		var req cluster.DiscardRequest
+		members := map[string]any{"letters": &req.Letters, "all": &req.All, "end": &req.End, "next": &req.Next}
+		if _, err := decodeObject(b, members); err != nil {
+			return err
+		}
+		watcher, err := a.watch(ctx)
+		if err != nil {
+			return err
+		}
+		out, err := watcher.Discard(ctx, r.vars["connector"], req)
+		if err == nil {
+			writeJSON(w, http.StatusOK, out)
+		}
+		return err
+	})
+}

@@ -887,7 +887,7 @@ paths:
           type: string
       - name: all
         in: query
-        description: Also those that were replayed.
+        description: Also those that were replayed or discarded.
         schema:
           type: boolean
           default: false
@@ -930,6 +930,42 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/ReplayAnswer'
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '404':
+          $ref: '#/components/responses/NotFound'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '409':
+          $ref: '#/components/responses/Conflict'
+        '415':
+          $ref: '#/components/responses/UnsupportedMediaType'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
+  /connectors/{connector}/dlq/discard:
+    parameters:
+    - $ref: '#/components/parameters/connector'
+    post:
+      operationId: discardDeadLetters
+      tags:
+      - connectors
+      summary: Give up dead-letter records
+      description: A discarded record no longer awaits replay, and is never replayed. It stays in the topic. The connector may be in any state. A request reads the queue for 30 seconds; `next` of its response continues it.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/DiscardRequest'
+      responses:
+        '200':
+          description: The number of discarded records.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DiscardResult'
         '400':
           $ref: '#/components/responses/BadRequest'
         '404':
@@ -1971,7 +2007,11 @@ components:
       - topic
       - letters
       - next
+      - end
       properties:
+        end:
+          type: string
+          description: Marks the end of the queue at the time of this page. A discard takes it.
         name:
           type: string
         topic:
@@ -1992,6 +2032,7 @@ components:
       - id
       - tries
       - replayed
+      - discarded
       - failed_at
       - partition
       - offset
@@ -2012,6 +2053,8 @@ components:
           type: integer
           description: How often the record has failed.
         replayed:
+          type: boolean
+        discarded:
           type: boolean
         failed_at:
           type:
@@ -2082,6 +2125,35 @@ components:
           description: Of a source's record, as in the connector's offsets.
         source_offset:
           description: Of a source's record, as in the connector's offsets.
+    DiscardRequest:
+      type: object
+      description: Either letters, or all with end. At most 64 KiB.
+      properties:
+        letters:
+          type: array
+          items:
+            type: string
+          description: Ids.
+        all:
+          type: boolean
+        end:
+          type: string
+          description: The `end` of a listing. Records that arrived later are kept.
+        next:
+          type: string
+          description: From the previous response.
+    DiscardResult:
+      type: object
+      required:
+      - discarded
+      - next
+      properties:
+        discarded:
+          type: integer
+        next:
+          type:
+          - string
+          - 'null'
     ReplayRequest:
       type: object
       description: Either letters or all.
@@ -2269,8 +2341,12 @@ components:
       - acknowledged
       - missing
       - uncounted
+      - discarded
       - partitions
       properties:
+        discarded:
+          type: integer
+          description: Dead-letter records that users have discarded. A reset of the offsets does not reset it.
         name:
           type: string
         in:
@@ -2597,6 +2673,9 @@ components:
           - integer
           - 'null'
           description: Dead-letter records that await replay. Null without a queue, and until they are counted.
+        dead_letters_discarded:
+          type: integer
+          description: Dead-letter records that users have discarded. Absent if it is 0, or if dead_letters is null.
         dead_letters_capped:
           type: boolean
           description: The count stopped early, so there may be more.
@@ -2701,7 +2780,7 @@ components:
         action:
           type: string
           description: Absent if the cure lies outside Troupe.
-          enum: [set, edit, restart, resume, replay, tap, logs, nodes, snapshot, reset_offsets, dismiss]
+          enum: [set, edit, restart, resume, replay, discard, tap, logs, nodes, snapshot, reset_offsets, dismiss]
         settings:
           type: object
           description: For set, the settings to apply.
@@ -2723,6 +2802,11 @@ components:
         edit:
           type: array
           description: For edit, the settings whose values the user supplies.
+          items:
+            type: string
+        letters:
+          type: array
+          description: For discard, the ids of up to 10 dead-letter records that failed again at a replay.
           items:
             type: string
     Reason:

@@ -67,7 +67,7 @@ func TestViewersSeeOnlyKnownTexts(t *testing.T) {
 		Reason.State Reason.Health Reason.Cause Reason.Worker Reason.Stage Reason.Next Reason.Do
 		TaskReport.ClassNote Explanation.Notes Snapshot.Kind Snapshot.State Snapshot.Current Log.Slot Log.File
 		Cure.Text Cure.Action Cure.Unset Cure.Edit Warning.Setting Warning.Message
-		Cure.Tables Cure.Finding Warning.Finding Entry.ID Entry.Kind Finding.Code Finding.Subject Finding.Message
+		Cure.Letters Cure.Tables Cure.Finding Warning.Finding Entry.ID Entry.Kind Finding.Code Finding.Subject Finding.Message
 		Dismissal.ID Dismissal.Code Dismissal.Subject Dismissal.User`)
 	var c ExpandedConnector
 	fill(reflect.ValueOf(&c).Elem(), "")

@@ -102,6 +102,8 @@ func (a *api) routes() []route {
 		get("/connectors/{connector}/dlq", operator(redacted(hide, a.watch.letters, (*redactor).letters))),
 		{pattern: "/connectors/{connector}/dlq/replay", body: []string{mPost},
 			methods: endpoints{mPost: operator(recordBody(a.watch.replay))}},
+		{pattern: "/connectors/{connector}/dlq/discard", body: []string{mPost},
+			methods: endpoints{mPost: operator(recordBody(a.watch.discard))}},
 		{pattern: "/connectors/{connector}/signals", body: []string{mPost},
 			methods: endpoints{mPost: operator(recordBody(a.watch.signal))}},
 		put("/connectors/{connector}/topics/reset", editor(a.herder.resetTopics)),

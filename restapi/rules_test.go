@@ -41,6 +41,7 @@ var expectedRoles = map[string][]string{
 		"POST /connectors/{connector}/restart", "POST /connectors/{connector}/tasks/{task:int}/restart",
 		"PUT /connectors/{connector}/stop", "PUT /connectors/{connector}/pause", "PUT /connectors/{connector}/resume",
 		"GET /connectors/{connector}/tap", "GET /connectors/{connector}/dlq", "POST /connectors/{connector}/dlq/replay",
+		"POST /connectors/{connector}/dlq/discard",
 		"POST /connectors/{connector}/signals", "POST /connectors/{connector}/findings/dismiss",
 	},
 	"editor": {

@@ -67,6 +67,7 @@ type Health struct {
 	Connector, Health, Cause string
 	Healthy                  bool
 	DeadLetters              *int64          // records that await replay; nil: unknown, or it has no queue
+	Discarded                int64           // dead-letter records; known if DeadLetters is
 	Capture                  *capture.Report // nil: not a change data capture connector, or unknown
 }
 

@@ -382,6 +382,14 @@ func table() []metric {
 				}
 				return []point{{value: float64(*v.health.DeadLetters)}}
 			}},
+		metric{name: "troupe_connector_discarded_records_total", count: true,
+			help: "Dead-letter records that users have discarded.",
+			each: func(v *view) []point {
+				if v.health.DeadLetters == nil {
+					return nil
+				}
+				return []point{{value: float64(v.health.Discarded)}}
+			}},
 	)
 	add("", ofDiagnosis, captureMetrics()...)
 	add("", ofConnector, ownTotal("troupe_connector_restarts_total", "Restarts of the connector instance by its supervisor.", func(v *view) float64 { return float64(v.conn.Restarts.Load()) }))

@@ -12,21 +12,9 @@ import (
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
-// Letters reads a page of a connector's dead letters; see [deadletter.Queue.Page]. config is the connector's,
-// resolved. It is safe to call from any goroutine.
-func (w *Worker) Letters(
-	ctx context.Context, name string, config map[string]string, p deadletter.Page,
-) ([]*deadletter.Letter, map[int32]int64, error) {
-	q, err := w.openQueue(ctx, name, config)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer q.Close()
-	return q.Page(ctx, p)
-}
-
-// openQueue opens a connector's dead letter queue. The caller closes it.
-func (w *Worker) openQueue(ctx context.Context, name string, config map[string]string) (*deadletter.Queue, error) {
+// OpenQueue opens a connector's dead letter queue, which the caller closes. config is the connector's, resolved. It
+// is safe to call from any goroutine.
+func (w *Worker) OpenQueue(ctx context.Context, name string, config map[string]string) (*deadletter.Queue, error) {
 	env := kafkaprops.Env{Logger: w.Log, ClientID: "connector-letters-consumer-" + name}
 	res, err := kafkaprops.Options(kafkaprops.Consumer, letterProps(w.Props, config, name), env)
 	if err != nil {

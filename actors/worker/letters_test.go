@@ -64,7 +64,7 @@ func TestLettersPageByPage(t *testing.T) {
 			got := map[int32][]int64{}
 			page := deadletter.Page{Limit: tt.limit, Wanted: tt.wanted}
 			for {
-				list, next, err := w.Letters(t.Context(), "sink", config, page)
+				list, next, err := pageOf(t, w, config, page)
 				if err != nil || len(list) > tt.limit {
 					t.Fatalf("%d letters, %v", len(list), err)
 				}
@@ -93,8 +93,18 @@ func TestLettersOfManyPartitions(t *testing.T) {
 		recs = append(recs, &kgo.Record{Partition: i % partitions})
 	}
 	w, config := letterTopic(t, partitions, recs...)
-	if list, _, err := w.Letters(t.Context(), "sink", config,
+	if list, _, err := pageOf(t, w, config,
 		deadletter.Page{Limit: 20, Wanted: func(*deadletter.Letter) bool { return true }}); len(list) != 20 {
 		t.Errorf("%d letters, %v", len(list), err)
 	}
+}
+
+func pageOf(t *testing.T, w *Worker, config map[string]string, p deadletter.Page) (
+	[]*deadletter.Letter, map[int32]int64, error) {
+	q, err := w.OpenQueue(t.Context(), "sink", config)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer q.Close()
+	return q.Page(t.Context(), p)
 }

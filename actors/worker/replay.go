@@ -64,7 +64,7 @@ const (
 
 // Replay reads the letters from the oldest on. It is safe to call from any goroutine.
 func (w *Worker) Replay(ctx context.Context, want Replay) (Replayed, error) {
-	q, err := w.openQueue(ctx, want.ID.Connector, want.Queue)
+	q, err := w.OpenQueue(ctx, want.ID.Connector, want.Queue)
 	if err != nil {
 		return Replayed{}, err
 	}
@@ -114,6 +114,22 @@ func (w *Worker) Replay(ctx context.Context, want Replay) (Replayed, error) {
 	case <-ctx.Done():
 		return Replayed{}, ctx.Err()
 	}
+}
+
+// ScanLetters passes to visit the letters that a replay would examine, and replays none. It uses only the fields ID,
+// Left, IDs, Pending and Until of want. If the time is over first, left has the offsets that remain.
+func ScanLetters(ctx context.Context, q *deadletter.Queue, want Replay, visit func(*deadletter.Letter)) (
+	left map[int32][2]int64, err error) {
+	want.Wanted = func(l *deadletter.Letter) bool {
+		visit(l)
+		return false // so a search for named letters continues, and finds all their duplicates
+	}
+	r, err := newReplayer(ctx, nil, q, want)
+	if err != nil {
+		return nil, err
+	}
+	_, err = r.next(ctx)
+	return r.result.Left, err
 }
 
 // takePlace has something done in the place of a task.

@@ -53,7 +53,7 @@ func TestReplayer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w, config := letterTopic(t, 1, recs...)
 			config["topics"] = tt.topics
-			q, err := w.openQueue(t.Context(), "sink", config)
+			q, err := w.OpenQueue(t.Context(), "sink", config)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/assign"
+	"github.com/troupeio/troupe/cluster/group"
 )
 
 // AwaitLeft implements [cluster.Nodes].
@@ -101,6 +102,13 @@ func (c *Coordinator) View(context.Context) (cluster.View, error) {
 		v.Unreachable = c.o.Gossip.Unreachable()
 	}
 	return v, nil
+}
+
+// CanDiscard reports whether a member's version of Troupe can discard dead-letter records. It is true for a member
+// that has left.
+func (c *Coordinator) CanDiscard(member string) bool {
+	p, ok := c.member.State().Peer(member)
+	return !ok || slices.Contains(p.Can, group.DiscardsLetters)
 }
 
 // OtherNodes returns the ID and URL of each other live node.

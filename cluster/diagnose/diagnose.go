@@ -54,6 +54,9 @@ type DeadLetters struct {
 	Capped bool                  // the count stopped early
 	Newest cluster.FailureReport // the failure of the newest one
 	At     time.Time             // when the count began
+	// FailedAgain has the IDs of some counted records that a replay could not write.
+	FailedAgain []string
+	Discarded   int64 // not part of Count
 }
 
 // instance is the task number of the connector's own instance.
@@ -72,7 +75,7 @@ func Explain(f Facts) cluster.Explanation {
 		out.Warnings = append(out.Warnings, warningOf(e))
 	}
 	if d := f.DeadLetters; d != nil {
-		out.DeadLetters, out.DeadLettersCapped = new(d.Count), d.Capped
+		out.DeadLetters, out.DeadLettersCapped, out.DeadLettersDiscarded = new(d.Count), d.Capped, d.Discarded
 	}
 	if len(out.Reasons) == 0 {
 		out.Summary, out.Quoted = f.flow()

@@ -263,6 +263,8 @@ func TestExplain(t *testing.T) {
 			"RUNNING SKIPPING bad_record value.converter ,replay", "5 dead-letter records", "Correct the producer"},
 		{"they still do after a restart", []change{letters(DeadLetters{Count: 1, Newest: skipped})},
 			"RUNNING SKIPPING bad_record value.converter replay,edit", "1 dead-letter record awaits replay: not JSON", ""},
+		{"a replay failed", []change{letters(DeadLetters{Count: 1, Newest: skipped, FailedAgain: []string{"t-0@1"}})},
+			"RUNNING SKIPPING bad_record value.converter replay,edit,discard", "1 dead-letter record", "discard them"},
 		{"a capped count", []change{letters(DeadLetters{Count: 20000, Capped: true, Newest: skipped})},
 			"RUNNING SKIPPING bad_record value.converter replay,edit", "At least 20,000 dead-letter records", ""},
 		{"all were replayed", []change{failure(skipped), letters(DeadLetters{At: now})},

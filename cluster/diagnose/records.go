@@ -52,6 +52,11 @@ func (f *Facts) skipping() *cluster.Reason {
 			r = f.ofFailure(cluster.HealthSkipping, letters.Newest)
 			r.Cures = slices.Insert(r.Cures, 0, replay)
 		}
+		if len(letters.FailedAgain) > 0 {
+			r.Cures = append(r.Cures, advice.Cure{Action: advice.ActionDiscard, Letters: letters.FailedAgain,
+				Text: "If the records that failed again at a replay are not needed, discard them. " +
+					"They will never be written."})
+		}
 		r.What = strings.TrimSuffix(count+" replay: "+r.What, ": ")
 	case last == nil:
 		return nil

@@ -65,6 +65,9 @@ const LiveSettings = "live-settings"
 // TypedLetters is in [Node.Can] of a node that can replay dead letters in typed JSON.
 const TypedLetters = "typed-letters"
 
+// DiscardsLetters is in [Node.Can] of a node that serves requests to discard dead-letter records.
+const DiscardsLetters = "discards-letters"
+
 // SharedDirectories is in [Node.Can] of a node whose CSV and JSON Lines tasks can list their directory themselves.
 const SharedDirectories = "shared-directories"
 
@@ -89,7 +92,7 @@ const YieldsTo = "!"
 
 // Abilities are what this program can, for [Node.Can].
 func Abilities() []string {
-	return []string{SourceHandover, LiveSettings, TypedLetters, SharedDirectories, PlacesBuiltIns}
+	return []string{SourceHandover, LiveSettings, TypedLetters, DiscardsLetters, SharedDirectories, PlacesBuiltIns}
 }
 
 // Life is what a node says of the end of a former life of itself.

@@ -1,5 +1,5 @@
 // Package inspect serves the requests that observe connectors: task reports, lag, audits, events, explanations,
-// samples and dead letters. It also replays dead letters.
+// samples and dead letters. It also replays and discards dead letters.
 package inspect
 
 import (
@@ -50,6 +50,8 @@ type Cluster interface {
 	View(ctx context.Context) (cluster.View, error)
 	// Assignment returns the member id and the offset of the last record about u in the assignment log, or zeros.
 	Assignment(u cluster.Unit) (member string, epoch int64)
+	// CanDiscard reports whether a member's version of Troupe can discard dead-letter records.
+	CanDiscard(member string) bool
 	// OtherNodes returns the ID and URL of each other live node.
 	OtherNodes() []cluster.NodeView
 }
@@ -67,9 +69,8 @@ type Local interface {
 		committed map[connectors.TopicPartition]int64) ([]cluster.PartitionLag, error)
 	// At sets the At field of each partition in list to its offset at the given time.
 	At(ctx context.Context, name string, config map[string]string, list []cluster.PartitionLag, when time.Time) error
-	// Letters reads a connector's dead letters; see [worker.Worker].
-	Letters(ctx context.Context, name string, config map[string]string,
-		p deadletter.Page) ([]*deadletter.Letter, map[int32]int64, error)
+	// OpenQueue is [worker.Worker.OpenQueue].
+	OpenQueue(ctx context.Context, name string, config map[string]string) (*deadletter.Queue, error)
 	Replay(ctx context.Context, want worker.Replay) (worker.Replayed, error)
 	// Signal is [worker.Worker.Signal].
 	Signal(ctx context.Context, id connectors.TaskID, s capture.Signal) (capture.Response, error)
@@ -78,7 +79,7 @@ type Local interface {
 // Inspector implements [cluster.Watcher].
 type Inspector struct {
 	o         Options
-	replaying sync.Map // names of the connectors whose dead letters this node is replaying
+	replaying sync.Map // names of the connectors whose dead letters this node is replaying or discarding
 
 	letterCounts *survey[letterCount]          // by connector
 	failedLags   *survey[cluster.ConnectorLag] // by connector

@@ -22,15 +22,17 @@ const (
 	countExpiry = time.Minute
 	// restPerRecord spaces the counts of a connector that keeps skipping, by the number of records that a count reads.
 	restPerRecord = time.Millisecond
+	// mostFailedAgain is how many records the cure that discards them names.
+	mostFailedAgain = 10
 )
 
 // letterCount is the number of a connector's dead-letter records that await replay, and the state that it reflects.
 type letterCount struct {
 	diagnose.DeadLetters
-	queue    string // the setting, unresolved
-	config   int64  // the offset of the configuration
-	replayed replayed
-	read     int // the records that the count has read
+	queue   string // the setting, unresolved
+	config  int64  // the offset of the configuration
+	settled letterSet
+	read    int // the records that the count has read
 }
 
 // outdated reports whether the queue must be read again, apart from replays.
@@ -60,11 +62,13 @@ func (in *Inspector) countLetters(s *store.Snapshot, name string, reports []clus
 	return in.letterCounts.refresh(name, due, func(ctx context.Context, last letterCount) (letterCount, error) {
 		next := letterCount{queue: queue, config: config}
 		next.At = time.Now()
-		var err error
-		if next.replayed, err = in.replayed(ctx, name); err != nil {
+		marks, err := in.letterMarks(ctx, name)
+		if err != nil {
 			return next, err
 		}
-		if !last.outdated(config, lastSkip) && maps.EqualFunc(last.replayed, next.replayed, slices.Equal[spans]) {
+		next.settled, next.Discarded = marks.settled, marks.discards()
+		if !last.outdated(config, lastSkip) && maps.EqualFunc(last.settled, next.settled, slices.Equal[spans]) {
+			last.Discarded = next.Discarded
 			return last, nil
 		}
 		if err = in.readQueue(ctx, name, &next); err != nil {
@@ -85,14 +89,17 @@ func (in *Inspector) readQueue(ctx context.Context, name string, c *letterCount)
 	count := func(l *deadletter.Letter) bool {
 		c.read++
 		nameless := l.Note.Connector == "" && (shared || l.Note.Topic == "")
-		if ownLetter(l, name) && !nameless && !c.replayed.has(l) {
+		if ownLetter(l, name) && !nameless && !c.settled.has(l) {
 			if c.Count++; l.Note.At >= newest.At {
 				newest = l.Note
+			}
+			if l.Note.Tries > 1 && len(c.FailedAgain) < mostFailedAgain && !slices.Contains(c.FailedAgain, l.Note.ID) {
+				c.FailedAgain = append(c.FailedAgain, l.Note.ID)
 			}
 		}
 		return false // an empty page makes the reader continue up to its limit
 	}
-	_, more, err := in.o.Local.Letters(ctx, name, config, deadletter.Page{Limit: 1, Wanted: count})
+	_, more, _, err := in.readPage(ctx, name, config, deadletter.Page{Limit: 1, Wanted: count})
 	if err != nil {
 		return in.o.Plugins.HideSecrets(err)
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/troupeio/troupe/actors/deadletter"
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/codec/data"
-	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/preview"
 )
@@ -29,19 +28,21 @@ func (in *Inspector) Letters(ctx context.Context, name string, q cluster.LetterQ
 			return cluster.Letters{}, err
 		}
 	}
-	replayed, err := in.replayed(ctx, name)
+	marks, err := in.letterMarks(ctx, name)
 	if err != nil {
 		return cluster.Letters{}, err
 	}
 	page.Wanted = func(l *deadletter.Letter) bool {
-		return ownLetter(l, name) && (q.All || !replayed.has(l)) && (q.Task == nil || l.Note.Connector != "" && l.Note.Task == *q.Task) && (q.Stage == "" || strings.EqualFold(l.Note.Stage, q.Stage))
+		return ownLetter(l, name) && (q.All || !marks.settled.has(l)) &&
+			(q.Task == nil || l.Note.Connector != "" && l.Note.Task == *q.Task) &&
+			(q.Stage == "" || strings.EqualFold(l.Note.Stage, q.Stage))
 	}
-	list, next, err := in.o.Local.Letters(ctx, name, config, page)
+	list, next, end, err := in.readPage(ctx, name, config, page)
 	if err != nil {
 		return cluster.Letters{}, cluster.Errorf(500, "Failed to read the dead letters of connector %s: %v", name,
 			in.o.Plugins.HideSecrets(err))
 	}
-	out := cluster.Letters{Name: name, Topic: queueOf(config), Letters: []cluster.Letter{}}
+	out := cluster.Letters{Name: name, Topic: queueOf(config), Letters: []cluster.Letter{}, End: end}
 	printer := preview.Printer{Hide: in.o.Plugins.Resolver.Hide,
 		Text: commonconfig.Parse(config).DeadLetters.PreviewText}
 	previews := in.o.Local.Previews(config)
@@ -56,7 +57,8 @@ func (in *Inspector) Letters(ctx context.Context, name string, q cluster.LetterQ
 		}
 		shown := letterOf(l)
 		shown.Key, shown.Value = show(l.Key, true), show(l.Value, false)
-		shown.Replayed, shown.Message = replayed.has(l), printer.Message(shown.Message)
+		shown.Discarded, shown.Message = marks.discarded.has(l), printer.Message(shown.Message)
+		shown.Replayed = marks.settled.has(l) && !shown.Discarded
 		out.Letters = append(out.Letters, shown)
 	}
 	if next != nil {
@@ -64,6 +66,18 @@ func (in *Inspector) Letters(ctx context.Context, name string, q cluster.LetterQ
 		out.Next = &text
 	}
 	return out, nil
+}
+
+// readPage reads a page of a connector's queue. end is [cluster.Letters.End].
+func (in *Inspector) readPage(ctx context.Context, name string, config map[string]string, p deadletter.Page) (
+	list []*deadletter.Letter, next map[int32]int64, end string, err error) {
+	q, err := in.o.Local.OpenQueue(ctx, name, config)
+	if err != nil {
+		return nil, nil, "", err
+	}
+	defer q.Close()
+	list, next, err = q.Page(ctx, p)
+	return list, next, formatEnd(q), err
 }
 
 // queueOf returns the configuration, resolved, of a connector that has a dead letter queue.
@@ -135,44 +149,6 @@ func formatBefore(next map[int32]int64) string {
 		parts = append(parts, fmt.Sprintf("%d:%d", p, next[p]))
 	}
 	return strings.Join(parts, ",")
-}
-
-// queuePart is a partition of a dead letter queue.
-type queuePart struct {
-	queue     string
-	partition int32
-}
-
-// replayed are the letters that were replayed, by their offsets in the queue.
-type replayed map[queuePart]spans
-
-func (r replayed) has(l *deadletter.Letter) bool {
-	return r[queuePart{l.Queue, l.Partition}].has(l.Offset)
-}
-
-func (in *Inspector) replayed(ctx context.Context, name string) (replayed, error) {
-	all, err := in.o.Offsets.All(ctx, cluster.LetterOwner(name))
-	if err != nil {
-		return nil, fmt.Errorf("reading which dead letters were replayed: %w", err)
-	}
-	out := make(replayed)
-	for _, o := range all {
-		queue, _ := o.Partition.Get("queue")
-		partition, _ := o.Partition.Get("partition")
-		offsets, _ := o.Offset.Get("replayed")
-		out[queuePart{queue.Str(), int32(partition.Int())}] = parseSpans(offsets.Str())
-	}
-	return out, nil
-}
-
-// keepReplayed stores which letters of some partitions were replayed.
-func (in *Inspector) keepReplayed(ctx context.Context, name string, r replayed, parts []queuePart) error {
-	var out []connectors.PartitionOffset
-	for _, p := range parts {
-		out = append(out, connectors.PartitionOffset{Partition: data.NewStringMap("queue", data.OfString(p.queue), "partition", data.OfInt64(int64(p.partition))),
-			Offset: data.NewStringMap("replayed", data.OfString(r[p].String()))})
-	}
-	return in.o.Offsets.Put(ctx, cluster.LetterOwner(name), out)
 }
 
 // queueOf returns the topic of a connector's dead letter queue, or "".

@@ -42,11 +42,11 @@ func (in *Inspector) Replay(ctx context.Context, name string, req cluster.Replay
 	if err != nil {
 		return cluster.ReplayAnswer{}, err
 	}
-	var done replayed
+	var done letterSet
 	changed := make(map[queuePart]bool) // the partitions of done that are not stored
 	store := func(ctx context.Context) error {
 		defer clear(changed)
-		return in.keepReplayed(ctx, name, done, slices.Collect(maps.Keys(changed)))
+		return in.o.Offsets.Put(ctx, cluster.LetterOwner(name), settledOffsets(done, maps.Keys(changed)))
 	}
 	shared, nameless := in.sharesQueue(name, queue), new(atomic.Int64)
 	ctx, cancel := context.WithTimeout(ctx, replayLimit)
@@ -81,13 +81,12 @@ func (in *Inspector) Replay(ctx context.Context, name string, req cluster.Replay
 	}
 	var r worker.Replayed
 	err = in.o.Herder.RunOnOwner(ctx, cluster.Unit(tasks[0]), func() (err error) {
-		if _, busy := in.replaying.LoadOrStore(name, true); busy {
-			return cluster.Errorf(409, "Dead letters of connector %s are being replayed already", name)
-		}
-		defer in.replaying.Delete(name)
-		if done, err = in.replayed(ctx, name); err != nil {
+		marks, release, err := in.lockLetters(ctx, name)
+		if err != nil {
 			return err
 		}
+		defer release()
+		done = marks.settled
 		s := in.o.Configs.Snapshot()
 		want.Config = worker.WantedTask{Config: s.TaskConfig(tasks[0]), Connector: s.AppliedConfig(name)}
 		if in.o.Cluster != nil {
@@ -96,19 +95,12 @@ func (in *Inspector) Replay(ctx context.Context, name string, req cluster.Replay
 		if r, err = in.o.Local.Replay(ctx, want); err == nil && len(changed) > 0 {
 			return store(ctx)
 		}
-		if bad, ok := errors.AsType[*worker.RangeError](err); ok {
-			return cluster.Errorf(400, "next is %q, but %v; the next of an earlier response is expected", *req.Next, bad)
-		}
-		if unknown, ok := errors.AsType[*worker.UnknownLettersError](err); ok {
-			return cluster.Errorf(404, "Connector %s has no dead letter %s. Nothing was replayed", name,
-				strings.Join(unknown.IDs, ", "))
-		}
 		if errors.Is(err, worker.ErrReplayUnfinished) {
 			if err = nil; in.o.Cluster != nil && r.Written+r.Failed+r.Filtered == 0 {
 				err = worker.ErrNotHere // soon it is somewhere, perhaps here
 			}
 		}
-		return err
+		return choiceError(err, name, req.Next, "replayed")
 	})
 	out := cluster.ReplayAnswer{Replayed: r.Written + r.Failed + r.Filtered, Written: r.Written, Failed: r.Failed,
 		Filtered: r.Filtered, Unknown: r.Unknown + int(nameless.Load()), Next: formatLeft(r.Left)}
@@ -120,6 +112,18 @@ func (in *Inspector) Replay(ctx context.Context, name string, req cluster.Replay
 			"%d failed again, and neither come a second time", name, in.o.Plugins.HideSecrets(started.Err), r.Written, r.Failed)
 	}
 	return out, err
+}
+
+// choiceError gives a status to the errors that a request causes by its choice of records. It returns others unchanged.
+func choiceError(err error, name string, next *string, verb string) error {
+	if bad, ok := errors.AsType[*worker.RangeError](err); ok {
+		return cluster.Errorf(400, "next is %q, but %v; the next of an earlier response is expected", *next, bad)
+	}
+	if unknown, ok := errors.AsType[*worker.UnknownLettersError](err); ok {
+		return cluster.Errorf(404, "Connector %s has no dead letter %s. Nothing was %s", name,
+			strings.Join(unknown.IDs, ", "), verb)
+	}
+	return err
 }
 
 // sharesQueue reports whether another connector has the same dead letter queue: then nobody knows

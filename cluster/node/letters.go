@@ -7,10 +7,9 @@ import (
 	"github.com/troupeio/troupe/actors/worker"
 )
 
-// Letters implements [inspect.Local].
-func (h local) Letters(ctx context.Context, name string, config map[string]string,
-	p deadletter.Page) ([]*deadletter.Letter, map[int32]int64, error) {
-	return h.work.Letters(ctx, name, config, p)
+// OpenQueue implements [inspect.Local].
+func (h local) OpenQueue(ctx context.Context, name string, config map[string]string) (*deadletter.Queue, error) {
+	return h.work.OpenQueue(ctx, name, config)
 }
 
 // Replay implements [inspect.Local].

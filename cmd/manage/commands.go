@@ -23,7 +23,7 @@ func commands() []*command {
 			least: 1, most: 1, run: audit, complete: oneConnector},
 		{name: "events", args: "NAME", help: "show the events of a connector",
 			least: 1, most: 1, flags: eventFlags, run: events, showsErrors: true, complete: oneConnector},
-		{name: "dlq", args: "NAME [LETTER ...]", help: "list or replay the dead-letter records of a connector",
+		{name: "dlq", args: "NAME [LETTER ...]", help: "list, replay or discard the dead-letter records of a connector",
 			least: 1, most: unlimited, flags: letterFlags, run: letters, showsErrors: true, complete: oneConnector},
 		{name: "tap", args: "NAME", help: "print live samples of records, after each stage",
 			least: 1, most: 1, flags: tapFlags, run: tap, showsErrors: true, complete: oneConnector},

@@ -59,7 +59,13 @@ func audit(ctx context.Context, c *call) error {
 		t.add(string(p.Partition), fmt.Sprint(p.In), fmt.Sprint(p.Filtered), fmt.Sprint(p.Failed), fmt.Sprint(p.Acknowledged), fmt.Sprint(p.Missing), fmt.Sprint(p.Uncounted), since)
 		t.names = append(t.names, string(p.Partition))
 	}
-	return c.print(t)
+	if err := c.print(t); err != nil {
+		return err
+	}
+	if a.Discarded > 0 && c.output == "table" {
+		fmt.Fprintf(c.Out, "Discarded dead-letter records: %d\n", a.Discarded)
+	}
+	return nil
 }
 
 func seconds(s float64) string {

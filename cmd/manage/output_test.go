@@ -88,10 +88,12 @@ func TestCureCommand(t *testing.T) {
 	for want, cure := range map[string]advice.Cure{
 		`troupe set 'a b' x=1 'y=it'\''s $HOME' --unset z`: {Action: advice.ActionSet, Unset: []string{"z"},
 			Settings: map[string]string{"x": "1", "y": "it's $HOME"}},
-		"troupe set 'a b' db.password=VALUE": advice.Edit("", "db.password"),
-		"troupe restart 'a b'":               advice.Restart(""),
-		"troupe dlq 'a b' --replay":          {Action: advice.ActionReplay},
-		"":                                   {Action: "unknown"},
+		"troupe set 'a b' db.password=VALUE":   advice.Edit("", "db.password"),
+		"troupe restart 'a b'":                 advice.Restart(""),
+		"troupe dlq 'a b' t-0@1 --discard":     {Action: advice.ActionDiscard, Letters: []string{"t-0@1"}},
+		"troupe dlq --discard -- 'a b' -t-0@1": {Action: advice.ActionDiscard, Letters: []string{"-t-0@1"}},
+		"troupe dlq 'a b' --replay":            {Action: advice.ActionReplay},
+		"":                                     {Action: "unknown"},
 	} {
 		if got := cureCommand("a b", cure); got != want {
 			t.Errorf("got %s, want %s", got, want)

@@ -123,37 +123,40 @@ const placeholder = "VALUE"
 
 // cureCommand returns the command line that carries out a cure, or "" if there is none.
 func cureCommand(name string, cure advice.Cure) string {
-	var rest []string
+	var args, flags []string
 	verb := string(cure.Action)
 	switch cure.Action {
 	case advice.ActionSet, advice.ActionEdit:
 		verb = "set"
 		for _, key := range slices.Sorted(maps.Keys(cure.Settings)) {
-			rest = append(rest, key+"="+redact.Value(key, cure.Settings[key], false))
+			args = append(args, key+"="+redact.Value(key, cure.Settings[key], false))
 		}
 		for _, key := range cure.Edit {
-			rest = append(rest, key+"="+placeholder)
+			args = append(args, key+"="+placeholder)
 		}
 		for _, key := range cure.Unset {
-			rest = append(rest, "--unset", key)
+			flags = append(flags, "--unset", key)
 		}
-		if rest == nil {
+		if args == nil && flags == nil {
 			return ""
 		}
 	case advice.ActionReplay:
-		verb, rest = "dlq", []string{"--replay"}
+		verb, flags = "dlq", []string{"--replay"}
+	case advice.ActionDiscard:
+		verb, args, flags = "dlq", cure.Letters, []string{"--discard"}
 	case advice.ActionNodes:
 		return "troupe nodes"
 	case advice.ActionRestart, advice.ActionResume, advice.ActionTap, advice.ActionLogs:
 	default:
 		return ""
 	}
-	words := []string{"troupe", verb}
-	if strings.HasPrefix(name, "-") {
-		words = append(words, "--")
+	args = append([]string{name}, args...)
+	words := slices.Concat([]string{"troupe", verb}, args, flags)
+	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
+		words = slices.Concat([]string{"troupe", verb}, flags, []string{"--"}, args)
 	}
-	for _, word := range append([]string{name}, rest...) {
-		words = append(words, shellQuote(word))
+	for i, word := range words {
+		words[i] = shellQuote(word)
 	}
 	return strings.Join(words, " ")
 }

@@ -61,6 +61,7 @@ const (
 	ActionRestart Action = "restart"
 	ActionResume  Action = "resume"
 	ActionReplay  Action = "replay"
+	ActionDiscard Action = "discard" // give up the dead-letter records in Letters
 	ActionTap     Action = "tap"
 	ActionLogs    Action = "logs"
 	ActionNodes   Action = "nodes"
@@ -70,7 +71,7 @@ const (
 	ActionDismiss      Action = "dismiss"       // dismiss the finding with the ID Finding
 )
 
-// Cure is one way to fix a problem. Following it must not lose or garble records.
+// Cure is one way to fix a problem. Following it must not lose or garble records, except for [ActionDiscard].
 type Cure struct {
 	// Text is a sentence. It names settings, but no route, command or button: clients derive those from Action.
 	Text     string            `json:"text"`
@@ -78,6 +79,7 @@ type Cure struct {
 	Settings map[string]string `json:"settings,omitempty"`
 	Unset    []string          `json:"unset,omitempty"`
 	Edit     []string          `json:"edit,omitempty"`
+	Letters  []string          `json:"letters,omitempty"`
 	Tables   []string          `json:"tables,omitempty"`
 	Finding  string            `json:"finding,omitempty"`
 }

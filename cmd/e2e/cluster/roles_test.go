@@ -56,6 +56,7 @@ func (s *securedCluster) routeSteps(name string) []routeStep {
 		{"operator", "GET " + c + "/tap", 200, nil},
 		{"operator", "GET " + c + "/dlq", 200, nil},
 		{"operator", "POST " + c + "/dlq/replay", 200, map[string]bool{"all": true}},
+		{"operator", "POST " + c + "/dlq/discard", 400, map[string]bool{"all": true}},            // without the end of a listing
 		{"operator", "POST " + c + "/signals", 400, map[string]string{"type": "pause-snapshot"}}, // it is a sink
 		{"operator", "POST " + c + "/tasks/{task}/restart", 204, nil},
 		{"operator", "POST " + c + "/restart", 204, nil},

@@ -248,6 +248,7 @@ export interface Account {
 }
 
 export interface Audit extends Account {
+  discarded: number;
   partitions: (Account & { partition: Record<string, unknown> | null; since: string | null })[];
 }
 
@@ -259,6 +260,11 @@ export interface DeadLetter {
   message: string;
   key: string | null;
   value: string | null;
+}
+
+export interface DiscardResult {
+  discarded: number;
+  next: string | null;
 }
 
 export interface ReplayResult {

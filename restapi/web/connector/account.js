@@ -44,6 +44,7 @@ export function AccountTab({ connector: { name } }) {
       <${Tile} label="Read" value=${audit.in} note="up to the last commit" />
       <${Tile} label="Filtered" value=${audit.filtered} note="dropped by a transform" />
       <${Tile} label="Failed" value=${audit.failed} note="skipped after an error" tone=${audit.failed > 0 && "warn"} />
+      ${audit.discarded > 0 && html`<${Tile} label="Discarded" value=${audit.discarded} note="dead-letter records" />`}
       <${Tile} label="Acknowledged" value=${audit.acknowledged} note="by the destination" />
       <${Tile} label="Missing" value=${audit.missing} note="must be 0" tone=${audit.missing !== 0 && "bad"} />
     </div>

@@ -1,5 +1,5 @@
-// The records in a connector's dead letter queue, and their replay.
-/** @import { Connector, DeadLetter, ReplayResult } from "../api/types.js" */
+// The records in a connector's dead letter queue, which can be replayed or discarded.
+/** @import { Connector, DeadLetter, DiscardResult, ReplayResult } from "../api/types.js" */
 /** @import { Resource } from "../api/resource.js" */
 /** @import { Report, Runner } from "../common/actions.js" */
 /** @import { Column } from "../common/table.js" */
@@ -8,6 +8,7 @@ import { connectorPath, request } from "../api/rest.js";
 import { useApp } from "../api/state.js";
 import { ActionButton } from "../common/actions.js";
 import { sum, toggled } from "../common/collections.js";
+import { ask } from "../common/dialog.js";
 import { docs, DocsLink } from "../common/docs.js";
 import { html } from "../common/html.js";
 import { Empty, ErrorNotice, Loading, Panel, TimeAgo } from "../common/layout.js";
@@ -16,19 +17,53 @@ import { numberColumn, Table } from "../common/table.js";
 import { useState } from "../vendor/hooks.js";
 import { MaskingNote, preview } from "./preview.js";
 
+/** @typedef {{ all: true } | { letters: string[] }} Choice */
+
 /**
- * Replays records. The server limits the time of one request, so this may take several.
+ * Repeats a request until it is complete, because the server limits the time of each.
+ * @template {{ next: string | null }} Part
+ * @param {string} path
+ * @param {object} body
+ * @returns {Promise<Part[]>}
+ */
+async function postInParts(path, body) {
+  /** @type {Part[]} */
+  const parts = [];
+  do {
+    parts.push(await request("POST", path, { body: { ...body, next: parts.at(-1)?.next } }));
+  } while (parts.at(-1)?.next);
+  return parts;
+}
+
+/**
+ * Discards records after a confirmation.
  * @param {string} name
- * @param {{ all: true } | { letters: string[] }} which
+ * @param {Choice} which
+ * @param {string} end The end of the queue in the listing that the user saw. Later records are kept.
+ * @returns {Promise<Report | void>}
+ */
+async function discard(name, which, end) {
+  const chosen = "letters" in which ? which.letters.join(", ") : "The listed records and all older ones";
+  const confirmed = await ask({
+    title: `Discard dead-letter records of ${name}?`,
+    body: html`<p>${chosen} will never be replayed. This cannot be undone.</p>`,
+    confirm: "Discard",
+    danger: true,
+  });
+  if (!confirmed) return;
+  /** @type {DiscardResult[]} */
+  const parts = await postInParts(`${connectorPath(name)}/dlq/discard`, { ...which, end });
+  return { text: `${sum(parts, (part) => part.discarded)} discarded`, tone: "good" };
+}
+
+/**
+ * @param {string} name
+ * @param {Choice} which
  * @returns {Promise<Report>}
  */
 async function replay(name, which) {
   /** @type {ReplayResult[]} */
-  const parts = [];
-  do {
-    const body = { ...which, next: parts.at(-1)?.next };
-    parts.push(await request("POST", `${connectorPath(name)}/dlq/replay`, { body }));
-  } while (parts.at(-1)?.next);
+  const parts = await postInParts(`${connectorPath(name)}/dlq/replay`, which);
 
   /** @param {Exclude<keyof ReplayResult, "next">} field */
   const total = (field) => sum(parts, (part) => part[field]);
@@ -58,14 +93,14 @@ function Queue({ connector, runner }) {
   const [before, setBefore] = useState("");
   const [selection, setSelection] = useState(/** @type {Set<string>} */ (new Set()));
   const path = `${connectorPath(name)}/dlq?${new URLSearchParams({ before })}`;
-  /** @type {Resource<{ letters: DeadLetter[], next: string | null }>} */
+  /** @type {Resource<{ letters: DeadLetter[], next: string | null, end: string }>} */
   const { data: page, error } = useResource(path, { seconds: 5, follows: name });
   if (!page) return html`<${Loading} error=${error} />`;
 
-  /** @param {Parameters<typeof replay>[1]} which */
-  const replayAction = (which) => async () => {
-    const report = await replay(name, which);
-    setSelection(new Set());
+  /** @type {(act: typeof discard, which: Choice) => import("../common/actions.js").Action} */
+  const actOn = (act, which) => async () => {
+    const report = await act(name, which, page.end);
+    if (report) setSelection(new Set());
     return report;
   };
   /** @param {DeadLetter} letter */
@@ -89,12 +124,24 @@ function Queue({ connector, runner }) {
     <${ErrorNotice} error=${error} />
     <${Panel}>
       <div class="toolbar">
-        <${ActionButton} runner=${runner} label="Replay all" icon="restart" action=${replayAction({ all: true })} />
+        <${ActionButton} runner=${runner} label="Replay all" icon="restart" action=${actOn(replay, { all: true })} />
         <${ActionButton}
           runner=${runner}
           label="Replay selected"
-          action=${replayAction({ letters: [...selection] })}
+          action=${actOn(replay, { letters: [...selection] })}
           disabled=${selection.size === 0}
+        />
+        <${ActionButton}
+          runner=${runner}
+          label="Discard selected"
+          action=${actOn(discard, { letters: [...selection] })}
+          disabled=${selection.size === 0}
+        />
+        <${ActionButton}
+          runner=${runner}
+          label="Discard all"
+          action=${actOn(discard, { all: true })}
+          disabled=${before !== "" || page.letters.length === 0}
         />
         <div class="buttons">
           <button disabled=${!before} onClick=${() => setBefore("")}>Newest</button>

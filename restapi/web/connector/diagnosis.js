@@ -59,6 +59,7 @@ function CureAction({ connector, cure, runner }) {
     case "resume":
       return may("operator", name) && button("Resume connector", resume([connector]));
     case "replay":
+    case "discard":
       return may("operator", name) && link("Open dead letters", connectorHref(name, "letters"));
     case "tap":
       return may("operator", name) && link("Open the tap", connectorHref(name, "tap"));
