@@ -43,6 +43,10 @@ type Config struct {
 	IdleTimeout time.Duration
 	// MaxIdle is the number of unused connections that are kept for each host; 0 keeps none.
 	MaxIdle int
+	// MaxConns limits the connections to each host; 0 is no limit.
+	MaxConns int
+	// NoCompression stops the transport from requesting gzip and from decompressing responses.
+	NoCompression bool
 	// MaxResponse is how many bytes of a successful response are read; 0 is 64 KiB.
 	MaxResponse int64
 
@@ -78,7 +82,13 @@ type transport interface {
 // New returns a client. It does not connect yet.
 func New(c Config) *Client {
 	c.MaxResponse = cmp.Or(c.MaxResponse, defaultMaxResponse)
-	t := c.TLS.Transport(&http.Transport{
+	return &Client{config: c, transport: c.TLS.Transport(NewTransport(c)).(transport)}
+}
+
+// NewTransport returns a transport with the proxy, connection limits and FixedTLS of c, for a caller that has its own
+// rules for redirects, read timeouts and errors. Wrap it with [certwatch.Source.Transport] to reload certificates.
+func NewTransport(c Config) *http.Transport {
+	return &http.Transport{
 		Proxy:                  c.Proxy,
 		OnProxyConnectResponse: checkTunnel,
 		DialContext:            (&net.Dialer{Timeout: c.ConnectTimeout}).DialContext,
@@ -87,10 +97,11 @@ func New(c Config) *Client {
 		ForceAttemptHTTP2:      c.HTTP2,
 		DisableKeepAlives:      c.MaxIdle == 0,
 		MaxIdleConnsPerHost:    c.MaxIdle,
+		MaxConnsPerHost:        c.MaxConns,
+		DisableCompression:     c.NoCompression,
 		IdleConnTimeout:        cmp.Or(c.IdleTimeout, 90*time.Second),
 		MaxResponseHeaderBytes: 1 << 20,
-	})
-	return &Client{config: c, transport: t.(transport)}
+	}
 }
 
 // checkTunnel turns a proxy's refusal of CONNECT into an error with a status.
@@ -98,7 +109,7 @@ func checkTunnel(_ context.Context, proxy *url.URL, _ *http.Request, resp *http.
 	if resp.StatusCode == http.StatusOK {
 		return nil
 	}
-	return &tunnelError{proxy: proxy.Host, status: resp.StatusCode}
+	return &TunnelError{Proxy: proxy.Host, Status: resp.StatusCode}
 }
 
 // Close closes the unused connections. Requests in flight end with their contexts.

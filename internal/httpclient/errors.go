@@ -163,7 +163,7 @@ func (e *requestError) Unwrap() error { return e.cause }
 func (e *requestError) Advice() advice.Advice {
 	s := e.client.config.Settings
 	var plain tls.RecordHeaderError
-	var tunnel *tunnelError
+	var tunnel *TunnelError
 	switch {
 	case e.outage():
 		return unreachableAdvice(s)
@@ -182,12 +182,12 @@ func (e *requestError) outage() bool {
 	var untrusted *tls.CertificateVerificationError
 	var plain tls.RecordHeaderError
 	var alert *net.OpError
-	var tunnel *tunnelError
+	var tunnel *TunnelError
 	switch {
 	case errors.As(e.cause, &untrusted), errors.As(e.cause, &plain), isCertificateError(e.cause):
 		return false
 	case errors.As(e.cause, &tunnel):
-		return tunnel.status >= 500 || outageStatus(tunnel.status)
+		return tunnel.Status >= 500 || outageStatus(tunnel.Status)
 	case errors.As(e.cause, &alert) && alert.Op == "remote error":
 		return alert.Err.Error() == internalError.Error()
 	}
@@ -202,14 +202,14 @@ func isCertificateError(err error) bool {
 	return errors.As(err, &unknown) || errors.As(err, &invalid) || errors.As(err, &name)
 }
 
-// tunnelError is a proxy's refusal to connect to the server.
-type tunnelError struct {
-	proxy  string
-	status int
+// TunnelError is a proxy's refusal to connect to the server.
+type TunnelError struct {
+	Proxy  string // host and port
+	Status int
 }
 
-func (e *tunnelError) Error() string {
-	return "the proxy " + e.proxy + " responded " + statusText(e.status)
+func (e *TunnelError) Error() string {
+	return "the proxy " + e.Proxy + " responded " + statusText(e.Status)
 }
 
 func outageStatus(status int) bool {

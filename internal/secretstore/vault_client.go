@@ -14,11 +14,11 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/troupeio/troupe/codec/tlsconfig"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/certwatch"
+	"github.com/troupeio/troupe/internal/httpclient"
 	"github.com/troupeio/troupe/internal/jvmenv"
 )
 
@@ -54,8 +54,8 @@ func newVaultClient(p params) (*vaultClient, error) {
 	}
 	return &vaultClient{address: address, namespace: cmp.Or(p.String("namespace"), os.Getenv("VAULT_NAMESPACE")),
 		http: &http.Client{
-			Transport: certificates.Transport(&http.Transport{Proxy: jvmenv.Read(os.Getenv).Proxy,
-				IdleConnTimeout: 90 * time.Second, MaxConnsPerHost: 16}),
+			Transport: certificates.Transport(httpclient.NewTransport(httpclient.Config{
+				Proxy: jvmenv.Read(os.Getenv).Proxy, MaxIdle: 2, MaxConns: 16})),
 			// A standby node may redirect once to the active one. The token must not follow it to plain HTTP.
 			CheckRedirect: func(next *http.Request, via []*http.Request) error {
 				if len(via) > 1 || next.URL.Scheme != via[0].URL.Scheme {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/cluster/workerconfig"
+	"github.com/troupeio/troupe/internal/httpclient"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -61,7 +62,7 @@ func Configure(s *workerconfig.Settings, log *slog.Logger) (*Authenticator, work
 	if problems != nil {
 		return nil, problems
 	}
-	transport := certs.Transport(&http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true})
+	transport := certs.Transport(httpclient.NewTransport(httpclient.Config{Proxy: http.ProxyFromEnvironment}))
 	return newAuthenticator(*c, transport, log), nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/codec/tlsconfig"
+	"github.com/troupeio/troupe/internal/httpclient"
 	"github.com/troupeio/troupe/internal/jvmenv"
 )
 
@@ -30,17 +31,6 @@ type proxyError struct {
 
 func (e *proxyError) Unwrap() error { return e.error }
 
-// checkTunnel examines the proxy's response to CONNECT.
-func checkTunnel(_ context.Context, proxy *url.URL, _ *http.Request, response *http.Response) error {
-	switch response.StatusCode {
-	case http.StatusOK:
-		return nil
-	case http.StatusProxyAuthRequired:
-		return &proxyError{proxy.Host, errProxyLogin}
-	}
-	return &proxyError{proxy.Host, fmt.Errorf("it does not connect to the store (status %d)", response.StatusCode)}
-}
-
 // transport sends requests without a limit on their duration, but cancels those that stall. It follows no redirects.
 type transport struct {
 	http  *http.Transport
@@ -48,16 +38,13 @@ type transport struct {
 }
 
 func newTransport(c Config) (*transport, error) {
-	t := &transport{stall: cmp.Or(c.Stall, time.Minute), http: &http.Transport{
-		Proxy:               jvmenv.Read(os.Getenv).Proxy,
-		DialContext:         (&net.Dialer{Timeout: 10 * time.Second}).DialContext,
-		TLSHandshakeTimeout: 10 * time.Second,
-		MaxIdleConnsPerHost: 16,
-		IdleConnTimeout:     15 * time.Second, // S3 closes idle connections after about 20 s
-		DisableCompression:  true,
-
-		OnProxyConnectResponse: checkTunnel,
-	}}
+	t := &transport{stall: cmp.Or(c.Stall, time.Minute), http: httpclient.NewTransport(httpclient.Config{
+		Proxy:          jvmenv.Read(os.Getenv).Proxy,
+		ConnectTimeout: 10 * time.Second,
+		MaxIdle:        16,
+		IdleTimeout:    15 * time.Second, // S3 closes idle connections after about 20 s
+		NoCompression:  true,
+	})}
 	if !strings.HasPrefix(strings.ToLower(c.Endpoint), "http://") {
 		var err error
 		if t.http.TLSClientConfig, err = tlsconfig.NewClient(nil, tlsconfig.JVMTrustStore); err != nil {
@@ -102,6 +89,12 @@ func (t *transport) Do(r *http.Request) (*http.Response, error) {
 // roundTrip returns the failures of a proxy as a [proxyError].
 func (t *transport) roundTrip(r *http.Request) (*http.Response, error) {
 	response, err := t.http.RoundTrip(r)
+	if tunnel, ok := errors.AsType[*httpclient.TunnelError](err); ok {
+		if tunnel.Status == http.StatusProxyAuthRequired {
+			return nil, &proxyError{tunnel.Proxy, errProxyLogin}
+		}
+		return nil, &proxyError{tunnel.Proxy, fmt.Errorf("it does not connect to the store (status %d)", tunnel.Status)}
+	}
 	dial, _ := errors.AsType[*net.OpError](err)
 	denied := err == nil && response.StatusCode == http.StatusProxyAuthRequired
 	if !denied && (dial == nil || dial.Op != "proxyconnect") {
