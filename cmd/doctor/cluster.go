@@ -17,6 +17,7 @@ import (
 	"github.com/troupeio/troupe/cluster/txsupport"
 	"github.com/troupeio/troupe/cluster/workerconfig"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/errtext"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -188,7 +189,8 @@ func (d *doctor) examineTopic(ctx context.Context, t store.Topic, seen topicSeen
 		}
 		add(levelProblem, err.Error(), do)
 	} else {
-		text := fmt.Sprintf("%s, %s, cleanup.policy=%s", plural(n, "partition"), plural(seen.replicas, "replica"), policy)
+		text := fmt.Sprintf("%s, %s, cleanup.policy=%s", errtext.Count(n, "partition"),
+			errtext.Count(seen.replicas, "replica"), policy)
 		if policy == "" {
 			text = strings.TrimSuffix(text, "cleanup.policy=") + "its cleanup policy may not be read and is taken to be compact"
 		}
@@ -326,11 +328,4 @@ func (d *doctor) examineTransactions(ctx context.Context, state error) {
 	default:
 		d.access(levelNotChecked, about, err.Error(), "")
 	}
-}
-
-func plural(n int, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return fmt.Sprintf("%d %s", n, what)
 }

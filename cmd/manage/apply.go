@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"github.com/troupeio/troupe/internal/errtext"
 )
 
 func applyFlags(fs *pflag.FlagSet, c *call) {
@@ -48,7 +50,7 @@ func apply(ctx context.Context, c *call) error {
 	}
 	if len(unchanged) > 0 {
 		outcome = cmp.Or(reportFailed(ctx, c, unchanged), outcome)
-		fmt.Fprintf(c.Out, "%s as in the files already\n", many(len(unchanged), "connector"))
+		fmt.Fprintf(c.Out, "%s as in the files already\n", errtext.Count(len(unchanged), "connector"))
 	}
 	if refused != nil && len(p.pruned) > 0 { // the refused connector may be the successor of a pruned one
 		fmt.Fprintf(c.Out, "Not deleted, because a connector was refused: %s\n", strings.Join(p.pruned, ", "))

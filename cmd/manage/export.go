@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/troupeio/troupe/internal/atomicfile"
+	"github.com/troupeio/troupe/internal/errtext"
 	"github.com/troupeio/troupe/internal/redact"
 	"github.com/troupeio/troupe/restapi"
 )
@@ -68,7 +69,7 @@ func export(ctx context.Context, c *call, file string) error {
 	if err != nil {
 		return wrong("writing the export: %v", err)
 	}
-	fmt.Fprintf(c.Err, "Exported %s.\n", many(len(names), "connector"))
+	fmt.Fprintf(c.Err, "Exported %s.\n", errtext.Count(len(names), "connector"))
 	if len(c.args) == 0 {
 		warnIfPartial(ctx, c)
 	}
@@ -77,7 +78,8 @@ func export(ctx context.Context, c *call, file string) error {
 			"To move connectors, stop them before the export.\n", active)
 	}
 	if withSecrets > 0 {
-		fmt.Fprintf(c.Err, "The export holds the secrets of %s in plain text.\n", many(withSecrets, "connector"))
+		fmt.Fprintf(c.Err, "The export holds the secrets of %s in plain text.\n",
+			errtext.Count(withSecrets, "connector"))
 	}
 	return nil
 }

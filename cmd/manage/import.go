@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/troupeio/troupe/internal/errtext"
 	"github.com/troupeio/troupe/internal/namepattern"
 	"github.com/troupeio/troupe/restapi"
 )
@@ -201,7 +202,7 @@ func (im *importer) placeOffsets(ctx context.Context, k *savedConnector) (outcom
 	case !maps.Equal(wanted, saved):
 		return "imported with the existing offsets instead of the file's", nil
 	}
-	return "imported with " + many(len(wanted), "offset"), nil
+	return "imported with " + errtext.Count(len(wanted), "offset"), nil
 }
 
 // writeOffsets changes a connector's offsets from existing to wanted. Each write also sets the offsets that an

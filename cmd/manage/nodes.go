@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupeio/troupe/internal/errtext"
 	"github.com/troupeio/troupe/internal/retry"
 	"github.com/troupeio/troupe/restapi"
 )
@@ -41,9 +42,9 @@ func describe(v *restapi.ClusterView) string {
 	case len(v.Nodes) == 0:
 		return fmt.Sprintf("group %s, which this node has not joined yet", v.Group)
 	case leader(v) == "":
-		return fmt.Sprintf("group %s, %s, no leader yet", v.Group, many(len(v.Nodes), "node"))
+		return fmt.Sprintf("group %s, %s, no leader yet", v.Group, errtext.Count(len(v.Nodes), "node"))
 	}
-	return fmt.Sprintf("group %s, %s, %s leads", v.Group, many(len(v.Nodes), "node"), leader(v))
+	return fmt.Sprintf("group %s, %s, %s leads", v.Group, errtext.Count(len(v.Nodes), "node"), leader(v))
 }
 
 func nodes(ctx context.Context, c *call) error {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupeio/troupe/internal/errtext"
 	"github.com/troupeio/troupe/restapi"
 )
 
@@ -124,7 +125,7 @@ func (c *call) setOffsets(ctx context.Context, name string, wishes []string) err
 	}
 	fmt.Fprintln(c.Out, strings.Join(lines, "\n"))
 	if back > 0 {
-		if ok, err := c.sure("%s will come again. Go on?", many(int(back), "record")); err != nil || !ok {
+		if ok, err := c.sure("%s will come again. Go on?", errtext.Count(int(back), "record")); err != nil || !ok {
 			return err
 		}
 	}

@@ -143,13 +143,6 @@ func (c *call) fit(text string, most int) string {
 	return c.filter.brief(text, most)
 }
 
-func many(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
-}
-
 // clock is a time of this machine's zone, with the day where it is another.
 func (c *call) clock(t time.Time) string {
 	t, now := t.Local(), c.Now().Local()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/errtext"
 	"github.com/troupeio/troupe/restapi"
 )
 
@@ -125,7 +126,8 @@ func (o *overview) print(c *call, v *restapi.ClusterView) {
 			parts = append(parts, fmt.Sprintf("%d %s", count[s], strings.ToLower(s)))
 		}
 	}
-	line := fmt.Sprintf("%s. %s, %s", describe(v), many(o.Connectors, "connector"), many(o.Tasks, "task"))
+	line := fmt.Sprintf("%s. %s, %s", describe(v), errtext.Count(o.Connectors, "connector"),
+		errtext.Count(o.Tasks, "task"))
 	if len(parts) > 0 {
 		line += ": " + strings.Join(parts, ", ")
 	}

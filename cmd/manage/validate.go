@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/internal/errtext"
 	"github.com/troupeio/troupe/internal/redact"
 )
 
@@ -36,10 +37,10 @@ func validate(ctx context.Context, c *call) error {
 		}
 		var counts []string
 		if len(r.errors) > 0 {
-			counts = append(counts, many(len(r.errors), "error"))
+			counts = append(counts, errtext.Count(len(r.errors), "error"))
 		}
 		if len(r.warnings) > 0 {
-			counts = append(counts, many(len(r.warnings), "warning"))
+			counts = append(counts, errtext.Count(len(r.warnings), "warning"))
 		}
 		if counts == nil {
 			fmt.Fprintf(c.Out, "%s: fine\n", w.Name)

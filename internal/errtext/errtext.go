@@ -3,9 +3,9 @@ package errtext
 
 import (
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -89,12 +89,39 @@ func Own(err error) string {
 	return msg
 }
 
-// Count returns "1 record" or "2 records" for the noun "record".
-func Count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
+// Number returns n with commas between the thousands.
+func Number(n int64) string {
+	digits := strconv.FormatInt(n, 10)
+	for i := len(digits) - 3; i > 0 && digits[i-1] != '-'; i -= 3 {
+		digits = digits[:i] + "," + digits[i:]
 	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return digits
+}
+
+// Count returns "1 record" or "2,000 records" for the noun "record".
+func Count(n int, noun string) string { return Counted(int64(n), noun, noun+"s") }
+
+// Counted is [Count] for any singular and plural, such as "record was" and "records were".
+func Counted(n int64, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return Number(n) + " " + many
+}
+
+// Roughly returns a measured time, such as an age, in the largest unit of which it has at least two. A configured time
+// needs the precision of [Duration].
+func Roughly(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d >= 2*day:
+		return Count(int(d/day), "day")
+	case d >= 2*time.Hour:
+		return Count(int(d/time.Hour), "hour")
+	case d >= 2*time.Minute:
+		return Count(int(d/time.Minute), "minute")
+	}
+	return Count(int(max(d, 0)/time.Second), "second")
 }
 
 // Duration returns d in its largest unit and at most one more, such as "10 minutes" or "1 minute 30 seconds".

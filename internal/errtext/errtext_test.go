@@ -52,3 +52,22 @@ func TestDuration(t *testing.T) {
 		}
 	}
 }
+
+func TestCountsAndAges(t *testing.T) {
+	for want, got := range map[string]string{
+		"1 row":          Count(1, "row"),
+		"0 rows":         Count(0, "row"),
+		"1,234,567 rows": Count(1234567, "row"),
+		"-123,456":       Number(-123456),
+		"2 rows were":    Counted(2, "row was", "rows were"),
+		"0 seconds":      Roughly(-time.Hour),
+		"119 seconds":    Roughly(119 * time.Second),
+		"2 minutes":      Roughly(179 * time.Second),
+		"47 hours":       Roughly(47 * time.Hour),
+		"2 days":         Roughly(71 * time.Hour),
+	} {
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
