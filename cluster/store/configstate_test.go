@@ -38,7 +38,7 @@ func describe(s *Snapshot) string {
 	if t, ok := s.TargetState("a"); ok {
 		fmt.Fprintf(&b, " %s", t)
 	}
-	fmt.Fprintf(&b, " count=%d tasks=%d gen=%d", s.TaskCount("a"), len(s.Tasks("a")), s.TaskConfigGeneration("a"))
+	fmt.Fprintf(&b, " count=%d tasks=%d gen=%d", s.TaskCount("a"), len(s.Tasks("a")), s.get("a").generation)
 	if s.Inconsistent("a") {
 		b.WriteString(" inconsistent")
 	}

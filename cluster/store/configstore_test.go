@@ -237,7 +237,7 @@ func TestIncompleteCommit(t *testing.T) {
 		must(t, err)
 	}
 	must(t, s.configs.Refresh(ctx))
-	if got := s.configs.Snapshot().InconsistentConnectors(); len(got) != 1 || got[0] != "a" {
+	if got := inconsistentConnectors(s.configs.Snapshot()); len(got) != 1 || got[0] != "a" {
 		t.Errorf("inconsistent: %v", got)
 	}
 	must(t, s.configs.PutTaskConfigs(ctx, "a", []map[string]string{{"n": "0"}}))
@@ -578,4 +578,13 @@ func TestStoppedLogs(t *testing.T) {
 	if err := s.configs.PutTargetState(deadline(t), "a", connectors.Paused); !errors.Is(err, kgo.ErrClientClosed) {
 		t.Errorf("write: %v", err)
 	}
+}
+
+func inconsistentConnectors(s *Snapshot) (names []string) {
+	for name := range s.entries.all() {
+		if s.Inconsistent(name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }

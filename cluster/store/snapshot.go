@@ -158,25 +158,8 @@ func (s *Snapshot) TaskConfigs(name string) []map[string]string {
 	return configs
 }
 
-// TaskConfigGeneration counts the commits of task configurations that were read,
-// from 0; -1 before the first. It means nothing outside this process.
-func (s *Snapshot) TaskConfigGeneration(name string) int { return s.get(name).generation }
-
 // Inconsistent reports whether the last commit lacked task configurations.
 func (s *Snapshot) Inconsistent(name string) bool { return s.get(name).inconsistent }
-
-// InconsistentConnectors returns the connectors for which [Snapshot.Inconsistent]
-// holds, sorted.
-func (s *Snapshot) InconsistentConnectors() []string {
-	var names []string
-	for name, e := range s.entries.all() {
-		if e.inconsistent {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
-}
 
 // TaskCountRecord returns the number of tasks in the last fencing record (KIP-618).
 func (s *Snapshot) TaskCountRecord(name string) (tasks int, ok bool) {

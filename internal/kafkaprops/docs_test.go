@@ -12,7 +12,7 @@ const docsPage = "../../docs/kafka-clients.md"
 // page.
 func TestDocs(t *testing.T) {
 	var page bytes.Buffer
-	if err := WriteDocs(&page); err != nil {
+	if err := writeDocs(&page); err != nil {
 		t.Fatal(err)
 	}
 	if os.Getenv("TROUPE_WRITE_DOCS") == "1" {

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// WriteDocs writes docs/kafka-clients.md: how properties are combined, and every row
+// writeDocs writes docs/kafka-clients.md: how properties are combined, and every row
 // of the table.
-func WriteDocs(w io.Writer) error {
+func writeDocs(w io.Writer) error {
 	var s strings.Builder
 	s.WriteString(docsHead)
 	for _, section := range []struct {
