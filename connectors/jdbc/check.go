@@ -97,10 +97,7 @@ func (v vendor) severalTasks(s *configdef.Values) bool {
 
 // fixedTopics reports whether all transforms are known to leave a record's topic unchanged and to keep the record.
 func fixedTopics(config map[string]string) bool {
-	for alias := range strings.SplitSeq(config["transforms"], ",") {
-		if alias = strings.TrimSpace(alias); alias == "" {
-			continue
-		}
+	for _, alias := range commonconfig.Parse(config).Transforms {
 		class, kafka := strings.CutPrefix(config["transforms."+alias+".type"], "org.apache.kafka.connect.transforms.")
 		if !kafka || strings.Contains(class, "Router") || strings.Contains(class, "Filter") {
 			return false

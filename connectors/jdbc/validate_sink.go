@@ -72,7 +72,7 @@ func (v vendor) keyProblems(config map[string]string, out findings) {
 // the record, so with transforms a topic counts only if the table's name does not depend on it.
 func topicsToCheck(config map[string]string, task sink.Config) []string {
 	byTopic := strings.Contains(task.TableFormat, "${topic}") || len(task.Tables) > 0
-	if task.AutoCreate || byTopic && strings.TrimSpace(config["transforms"]) != "" {
+	if task.AutoCreate || byTopic && len(commonconfig.Parse(config).Transforms) > 0 {
 		return nil
 	}
 	return commonconfig.Parse(config).Topics

@@ -185,8 +185,10 @@ func Check(config map[string]string, names ...string) error {
 
 // List splits the value of a list setting, and drops blank and repeated elements.
 func List(text string) (list []string) {
+	seen := make(map[string]bool)
 	for element := range strings.SplitSeq(text, ",") {
-		if element = trim(element); element != "" && !slices.Contains(list, element) {
+		if element = trim(element); element != "" && !seen[element] {
+			seen[element] = true
 			list = append(list, element)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/javaregex"
 	"github.com/troupeio/troupe/connectors/configprovider"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // PrefixesSetting is the worker setting that lists [Limits.ProviderPrefixes].
@@ -120,15 +121,16 @@ func (l Limits) CheckResolved(p *Principal, connector string, config map[string]
 // internalTopicIn returns the internal topic that a setting selects, or "". It checks every setting, because each
 // plugin has its own names for topic settings. Source tasks check the topics that only arise from records.
 func (l Limits) internalTopicIn(key, value string) string {
-	for item := range strings.SplitSeq(value, ",") {
-		if item = strings.TrimFunc(strings.TrimSpace(item), isControl); slices.Contains(l.InternalTopics, item) {
+	for _, item := range commonconfig.List(value) {
+		if slices.Contains(l.InternalTopics, item) {
 			return item
 		}
 	}
-	if key != "topics.regex" || value == "" {
+	regex := commonconfig.Parse(map[string]string{key: value}).TopicsRegex
+	if regex == "" {
 		return ""
 	}
-	pattern, err := javaregex.Compile(value)
+	pattern, err := javaregex.Compile(regex)
 	if err != nil {
 		return "" // validation reports it, and no task starts with it
 	}
@@ -139,8 +141,6 @@ func (l Limits) internalTopicIn(key, value string) string {
 	}
 	return ""
 }
-
-func isControl(c rune) bool { return c <= ' ' }
 
 // checkClient returns the reason why only admins may set a Kafka client property, or "".
 func (l Limits) checkClient(p *Principal, key, value string) string {

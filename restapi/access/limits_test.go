@@ -61,6 +61,8 @@ func TestCheckResolved(t *testing.T) {
 		{"producer.override.linger.ms", "5", ""},
 		{"topics", "orders, connect-configs ", "internal topic connect-configs"},
 		{"topic", "\x01audit", "internal topic audit"},
+		{"topics", "\x01\u00a0audit", "internal topic audit"},
+		{"topics.regex", "audit\x01", "internal topic audit"},
 		{"topics.regex", " .* ", "internal topic connect-configs"},
 		{"topics.regex", "(?i)AUD(?=I).*", "internal topic audit"},
 		{"errors.deadletterqueue.topic.name", "audit", "internal topic audit"},

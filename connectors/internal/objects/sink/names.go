@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 const (
@@ -62,11 +63,12 @@ func LongestSuffix(tc connectors.SinkTaskContext) string {
 // routerWarnings warns of a transform that can give several topics one name. A task fails when it sees two such topics,
 // but it sees only its own partitions.
 func routerWarnings(config map[string]string) []string {
-	if !strings.Contains(config["topics"], ",") && strings.TrimSpace(config["topics.regex"]) == "" {
+	common := commonconfig.Parse(config)
+	if len(common.Topics) < 2 && common.TopicsRegex == "" {
 		return nil
 	}
-	for alias := range strings.SplitSeq(config["transforms"], ",") {
-		prefix := "transforms." + strings.TrimSpace(alias)
+	for _, alias := range common.Transforms {
+		prefix := "transforms." + alias
 		class := strings.TrimSpace(config[prefix+".type"])
 		keepsNames := strings.HasSuffix(class, "TimestampRouter") &&
 			strings.Contains(cmp.Or(config[prefix+".topic.format"], "${topic}"), "${topic}")
