@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/connectors/internal/oncefile"
 )
 
@@ -99,11 +100,7 @@ func (c *SinkConnector) TaskConfigs(_ context.Context, maxTasks int) ([]map[stri
 	if oncefile.IsOn(c.config) { // a file whose offsets are kept has one writer
 		maxTasks = 1
 	}
-	out := make([]map[string]string, maxTasks)
-	for i := range out {
-		out[i] = maps.Clone(c.config)
-	}
-	return out, nil
+	return keydef.Copies(c.config, maxTasks), nil
 }
 
 // Stop does nothing.

@@ -13,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/database"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 )
 
 // SourceConnector spreads tables over tasks and looks for new and dropped ones.
@@ -60,7 +61,7 @@ func (c *SourceConnector) Start(_ context.Context, cc connectors.ConnectorContex
 	if c.chosen, err = c.selection(s, c.server); err != nil {
 		return err
 	}
-	interval := max(millis(s.Long(tablePollKey)), time.Millisecond)
+	interval := max(keydef.Millis(s.Long(tablePollKey)), time.Millisecond)
 	cc.Go(func(ctx context.Context) error {
 		c.watch(ctx, interval)
 		return nil

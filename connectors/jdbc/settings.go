@@ -8,6 +8,7 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/database"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/connectors/jdbc/internal/sink"
 	"github.com/troupeio/troupe/connectors/jdbc/internal/source"
 )
@@ -43,7 +44,8 @@ func (v vendor) server(s *configdef.Values, writes bool) (*database.Server, erro
 	c := database.Settings{URL: s.String(urlKey), User: s.String(userKey), Password: s.Password(passwordKey).Reveal(), Dialect: s.String(dialectKey), Zone: zone, Writes: writes}
 	if v == confluent {
 		if class := s.String(providerKey); class != "" && class != "io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider" {
-			return nil, invalid(configdef.NotBuilt(configdef.ErrorOn(providerKey, "%s: Troupe can't run the class %s; it takes %s and %s", providerKey, class, userKey, passwordKey)))
+			return nil, invalid(keydef.NeedsJar(providerKey, "%s: Troupe can't run the class %s; it takes %s and %s",
+				providerKey, class, userKey, passwordKey))
 		}
 		c.Driver = map[string]string{}
 		for name, value := range s.Originals() {
@@ -90,8 +92,6 @@ func (v vendor) unquoted(s *configdef.Values) bool {
 	return !s.Bool(aivenQuoteKey)
 }
 
-func millis(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
-
 var modes = map[string]source.Mode{bulk: source.Bulk, timestamp: source.Timestamp, incrementing: source.Incrementing, timestampIncrementing: source.TimestampIncrementing}
 
 // sourceConfig reads what a task of the source is told.
@@ -105,9 +105,10 @@ func (v vendor) sourceConfig(config map[string]string) (source.Config, error) {
 		return source.Config{}, err
 	}
 	c := source.Config{
-		Server: server, Attempts: s.Int(attemptsKey), Backoff: millis(s.Long(backoffKey)), Confluent: v == confluent,
-		Query: s.String(queryKey), QueryRetries: -1, Mode: modes[s.String(modeKey)], NonNull: s.Bool(nonNullKey),
-		Delay: millis(s.Long(delayKey)), PollInterval: millis(s.Long(pollKey)), BatchRows: s.Int(rowsKey),
+		Server: server, Attempts: s.Int(attemptsKey), Backoff: keydef.Millis(s.Long(backoffKey)),
+		Confluent: v == confluent,
+		Query:     s.String(queryKey), QueryRetries: -1, Mode: modes[s.String(modeKey)], NonNull: s.Bool(nonNullKey),
+		Delay: keydef.Millis(s.Long(delayKey)), PollInterval: keydef.Millis(s.Long(pollKey)), BatchRows: s.Int(rowsKey),
 		TopicPrefix: s.String(prefixKey), Unquoted: v.unquoted(s), Numeric: strings.ToLower(s.String(numericKey)),
 		Incrementing: map[string]string{"": s.String(incrementingKey)}, Timestamps: map[string][]string{"": s.List(timestampKey)},
 		IncrementingInitial: -1, Complex: s.Bool(complexKey), Hstore: strings.ToLower(s.String(hstoreKey)),
@@ -173,15 +174,16 @@ func (v vendor) sinkConfig(config map[string]string) (sink.Config, error) {
 		Server: server, Attempts: 3, Backoff: 10 * time.Second, Confluent: v == confluent,
 		Mode: strings.ToLower(s.String(insertModeKey)), BatchSize: s.Int(batchKey), Deletes: s.Bool(deleteKey), NullDefaults: true,
 		TableFormat: s.String(formatKey), Key: strings.ToLower(s.String(keyModeKey)), KeyFields: s.List(keyFieldsKey), Fields: s.List(fieldsKey),
-		AutoCreate: s.Bool(createKey), AutoEvolve: s.Bool(evolveKey), Retries: s.Int(retriesKey), RetryBackoff: millis(s.Long(retryBackoffKey)),
-		Unquoted: v.unquoted(s), DateZone: server.Zone, Connector: config["name"], OffsetTable: strings.TrimSpace(s.String(offsetsKey)),
+		AutoCreate: s.Bool(createKey), AutoEvolve: s.Bool(evolveKey), Retries: s.Int(retriesKey),
+		RetryBackoff: keydef.Millis(s.Long(retryBackoffKey)),
+		Unquoted:     v.unquoted(s), DateZone: server.Zone, Connector: config["name"], OffsetTable: strings.TrimSpace(s.String(offsetsKey)),
 	}
 	if v == aiven {
 		c.Normalize = s.Bool(normalizeKey)
 		c.Tables, _ = parseMapping(s.List(mappingKey)) // the validator has read it before
 		return c, nil
 	}
-	c.Attempts, c.Backoff, c.NullDefaults = s.Int(attemptsKey), millis(s.Long(backoffKey)), s.Bool(nullDefaultKey)
+	c.Attempts, c.Backoff, c.NullDefaults = s.Int(attemptsKey), keydef.Millis(s.Long(backoffKey)), s.Bool(nullDefaultKey)
 	if s.String(dateZoneKey) == "UTC" {
 		c.DateZone = time.UTC
 	}

@@ -2,9 +2,9 @@ package jdbc
 
 import (
 	"context"
-	"maps"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/connectors/jdbc/internal/sink"
 )
 
@@ -29,11 +29,7 @@ func (c *SinkConnector) Start(_ context.Context, cc connectors.ConnectorContext,
 
 // TaskConfigs returns the connector's configuration for each task.
 func (c *SinkConnector) TaskConfigs(_ context.Context, maxTasks int) ([]map[string]string, error) {
-	out := make([]map[string]string, maxTasks)
-	for i := range out {
-		out[i] = maps.Clone(c.config)
-	}
-	return out, nil
+	return keydef.Copies(c.config, maxTasks), nil
 }
 
 // Stop does nothing.

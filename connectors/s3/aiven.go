@@ -37,7 +37,7 @@ func aivenPlugin() connectors.Plugin {
 	c := &sink.Class{
 		Name: prefix + "AivenKafkaConnectS3SinkConnector", TaskName: prefix + "S3SinkTask", MetricPrefix: metricPrefix,
 		Def: sync.OnceValue(func() *configdef.Def {
-			return d.Define(slices.Concat(awsKeys(), roleKeys(), retryKeys())...).SetClasses(store.AnyClass{})
+			return d.Define(slices.Concat(awsKeys(), roleKeys(), retryKeys())...).SetClasses(keydef.AnyClass{})
 		}),
 		Connection: aivenConnection, Options: d.Options, Warnings: d.Warnings,
 	}
@@ -54,14 +54,14 @@ func aivenConnection(v *configdef.Values) sink.Connection {
 		Endpoint: v.String(names.Endpoint), PathStyle: v.String(names.Endpoint) != "",
 		Encryption: v.String("aws.s3.sse.algorithm"), PartSize: v.Long("aws.s3.part.size.bytes"),
 		Attempts: v.Int("aws.s3.backoff.max.retries") + 1, Pause: aivenPause,
-		Backoff: retry.Backoff{Initial: store.Millis(v.Long("aws.s3.backoff.delay.ms")),
-			Max: store.Millis(v.Long("aws.s3.backoff.max.delay.ms")), Jitter: 0.2},
+		Backoff: retry.Backoff{Initial: keydef.Millis(v.Long("aws.s3.backoff.delay.ms")),
+			Max: keydef.Millis(v.Long("aws.s3.backoff.max.delay.ms")), Jitter: 0.2},
 		Credentials: awsauth.Options{RoleARN: v.String("aws.sts.role.arn"),
 			SessionName: v.String("aws.sts.role.session.name"), ExternalID: v.String("aws.sts.role.external.id"),
 			RoleDuration: time.Duration(v.Long("aws.sts.role.session.duration")) * time.Second},
 	}
 	if pause, ok := v.NullableLong("kafka.retry.backoff.ms"); ok {
-		c.Pause = store.Millis(pause)
+		c.Pause = keydef.Millis(pause)
 	}
 	if u, err := store.ParseURL(v.String("aws.sts.config.endpoint")); err == nil && u.String() != globalSTS {
 		c.Credentials.STSEndpoint = u.String()
@@ -78,7 +78,7 @@ func awsKeys() []key {
 	return keydef.Group("AWS",
 		key{Name: "aws.s3.bucket.name", Type: text, Importance: medium,
 			Doc:       "The bucket. It is required and must exist.",
-			Validator: sink.Text("a valid bucket name", checkBucketName)},
+			Validator: keydef.Text("a valid bucket name", checkBucketName)},
 		key{Name: "aws.s3.region", Type: text, Importance: medium,
 			Doc: "The bucket's region; us-east-1 if it is not set."},
 		key{Name: "aws.s3.endpoint", Type: text, Importance: low, Validator: store.URLValidator(),
@@ -96,9 +96,9 @@ func awsKeys() []key {
 		key{Name: "aws.s3.part.size.bytes", Type: integer, Default: store.MinPartSize, Importance: medium,
 			Doc: "A larger object is uploaded in parts of this size, at least 5 MiB. It does not affect memory."},
 		key{Name: "aws.s3.fetch.page.size", Type: integer, Default: 10, Importance: medium,
-			Validator: configdef.AtLeast(1), Doc: sink.NoEffect},
+			Validator: configdef.AtLeast(1), Doc: keydef.NoEffect},
 		key{Name: "aws.s3.fetch.buffer.size", Type: integer, Default: 1000, Importance: medium,
-			Validator: configdef.AtLeast(1), Doc: sink.NoEffect},
+			Validator: configdef.AtLeast(1), Doc: keydef.NoEffect},
 	)
 }
 

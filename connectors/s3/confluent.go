@@ -44,7 +44,7 @@ func confluentDef(d confluent.Dialect) *configdef.Def {
 		Doc:       "A larger object is uploaded in parts of this size. It does not affect memory."}}
 	own := keydef.Group("S3", slices.Concat(partSize, d.ContentKeys(), uploadKeys(), d.RoutingKeys())...)
 	return configdef.New(slices.Concat(store.ConfluentKeys(), d.Keys(own), ignoredKeys(), engine.LimitKeys())...).
-		SetClasses(store.AnyClass{}).TakePrefix(store.ConfluentPrefix).
+		SetClasses(keydef.AnyClass{}).TakePrefix(store.ConfluentPrefix).
 		AddRule(store.ConfluentRule).AddRule(d.Check).AddRule(checkTags)
 }
 
@@ -78,7 +78,7 @@ func ignoredKeys() []key {
 			Validator: configdef.AtLeast(4096)},
 	}
 	for i := range keys {
-		keys[i].Importance, keys[i].Doc = low, sink.NoEffect
+		keys[i].Importance, keys[i].Doc = low, keydef.NoEffect
 	}
 	return keys
 }

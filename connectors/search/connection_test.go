@@ -152,7 +152,7 @@ func TestValidation(t *testing.T) {
 		mapped + mapping + "=u:there":                                mapping,
 		mapped + mapping + "=u:there transforms=r":                   "",
 	} {
-		got, err := (&sink.Connector{Class: aiven4}).Validate(t.Context(),
+		got, err := sink.NewConnector(aiven4).Validate(t.Context(),
 			configOf(p.URL, "troupe.api.key=right "+pairs))
 		if names := strings.Join(slices.Sorted(maps.Keys(got)), " "); err != nil || names != want {
 			t.Errorf("%s: got %v, %v; want an error on %q", pairs, got, err, want)

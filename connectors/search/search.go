@@ -23,7 +23,7 @@ func plugin(class settings.Class, name string) connectors.Plugin {
 		Version:      connectors.TroupeVersion,
 		Def:          class.Def,
 		Yields:       func(string, map[string]string) bool { return true },
-		NewConnector: func() connectors.Connector { return &sink.Connector{Class: class} },
+		NewConnector: func() connectors.Connector { return sink.NewConnector(class) },
 		NewSinkTask:  func() connectors.SinkTask { return &sink.Task{Class: class} },
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 )
 
 // NoEffect is the documentation of a setting that is accepted only for compatibility.
@@ -19,7 +20,7 @@ const high, medium, low = configdef.High, configdef.Medium, configdef.Low
 
 // Define returns the shared settings with a database's own. An own key replaces the shared key of the same name.
 func Define(d *Dialect, own ...configdef.Key) *configdef.Def {
-	def := configdef.New(sharedKeys(d)...).SetClasses(anyClass{})
+	def := configdef.New(sharedKeys(d)...).SetClasses(keydef.AnyClass{})
 	for _, k := range own {
 		def.Redefine(k)
 	}
@@ -38,23 +39,18 @@ func Define(d *Dialect, own ...configdef.Key) *configdef.Def {
 		AddRule(Exclusive("database.include.list", "database.exclude.list"))
 }
 
-// anyClass leaves class names to the validators. They name classes within Debezium's jar, not plugins.
-type anyClass struct{}
-
-func (anyClass) ResolveClass(name string) (string, bool) { return name, true }
-
-func key(name string, t configdef.Type, def any, i configdef.Importance, v configdef.Validator, doc string,
-) configdef.Key {
-	return configdef.Key{Name: name, Type: t, Default: def, Importance: i, Validator: v, Doc: doc}
-}
-
 // Inert returns a setting that is accepted and has no effect.
 func Inert(name string, t configdef.Type, def any, i configdef.Importance) configdef.Key {
-	return key(name, t, def, i, nil, NoEffect)
+	return keydef.Key(name, t, def, i, nil, NoEffect)
 }
 
 func fixedClass(name, class string) configdef.Key {
-	return key(name, configdef.ClassType, class, low, OnlyDefault(class), "Only the default is built in.")
+	return keydef.Key(name, configdef.ClassType, class, low, OnlyDefault(class), "Only the default is built in.")
+}
+
+// Group puts a database's own keys into a group, after the shared settings of that group.
+func Group(name string, keys ...configdef.Key) []configdef.Key {
+	return keydef.GroupFrom(100, name, keys...)
 }
 
 func requiredRule(v *configdef.Values) (found []*configdef.Error) {
@@ -82,44 +78,21 @@ func dependentRule(v *configdef.Values) (found []*configdef.Error) {
 // Exclusive returns a rule that rejects an exclude list if the include list is set.
 func Exclusive(include, exclude string) configdef.Rule {
 	return func(v *configdef.Values) []*configdef.Error {
-		if textOf(v.Raw(include)) == "" || textOf(v.Raw(exclude)) == "" {
+		if keydef.TextOf(v.Raw(include)) == "" || keydef.TextOf(v.Raw(exclude)) == "" {
 			return nil
 		}
 		return []*configdef.Error{configdef.ErrorOn(exclude, "Set either %s or %s, not both", include, exclude)}
 	}
 }
 
-// textOf returns a parsed STRING, CLASS or LIST as text.
-func textOf(value any) string {
-	switch v := value.(type) {
-	case string:
-		return v
-	case configdef.Class:
-		return string(v)
-	case []string:
-		return strings.Join(v, ",")
-	}
-	return ""
-}
-
-// textCheck returns a validator that passes null and empty values, and gives check the text of any other.
-func textCheck(doc string, check func(name, text string) error) configdef.Validator {
-	return configdef.Lambda(func(name string, value any) error {
-		if text := textOf(value); text != "" {
-			return check(name, text)
-		}
-		return nil
-	}, doc)
-}
-
 func notBuilt(name, value string) error {
-	return configdef.NotBuilt(configdef.ErrorOn(name, "Troupe's connector does not support %s=%s", name, value))
+	return keydef.NeedsJar(name, "Troupe's connector does not support %s=%s", name, value)
 }
 
 // OneOf accepts null and the accepted values, in any case. The refused values need Debezium's jar.
 func OneOf(accepted []string, refused ...string) configdef.Validator {
 	list := strings.Join(accepted, ", ")
-	return textCheck("["+list+"]", func(name, text string) error {
+	return keydef.Check("["+list+"]", func(name, text string) error {
 		is := func(value string) bool { return strings.EqualFold(value, text) }
 		switch {
 		case slices.ContainsFunc(accepted, is):
@@ -133,7 +106,7 @@ func OneOf(accepted []string, refused ...string) configdef.Validator {
 
 // OnlyDefault accepts null and the given values. Any other value needs Debezium's jar.
 func OnlyDefault(values ...string) configdef.Validator {
-	return textCheck("["+strings.Join(values, ", ")+"]", func(name, text string) error {
+	return keydef.Check("["+strings.Join(values, ", ")+"]", func(name, text string) error {
 		if slices.Contains(values, text) {
 			return nil
 		}
@@ -143,18 +116,9 @@ func OnlyDefault(values ...string) configdef.Validator {
 
 // PatternList accepts regular expressions, separated by commas.
 func PatternList() configdef.Validator {
-	return parsedBy("regular expressions", func(text string) error {
+	return keydef.Text("regular expressions", func(text string) error {
 		_, err := ParsePatterns(text)
 		return err
-	})
-}
-
-func parsedBy(doc string, parse func(text string) error) configdef.Validator {
-	return textCheck(doc, func(name, text string) error {
-		if err := parse(text); err != nil {
-			return configdef.InvalidValue(name, text, err.Error())
-		}
-		return nil
 	})
 }
 
@@ -171,7 +135,7 @@ func onlyFalse() configdef.Validator {
 
 func topicPart() configdef.Validator {
 	const doc = "letters, digits, '.', '_' and '-'"
-	return textCheck(doc, func(name, text string) error {
+	return keydef.Check(doc, func(name, text string) error {
 		if strings.ContainsFunc(text, func(r rune) bool { return !inTopic(r) }) {
 			return configdef.InvalidValue(name, text, "a topic name may contain only "+doc)
 		}
@@ -181,7 +145,7 @@ func topicPart() configdef.Validator {
 
 // channels accepts the built-in channels. Any other needs the jar.
 func channels(accepted ...string) configdef.Validator {
-	return textCheck("["+strings.Join(accepted, ", ")+"]", func(name, text string) error {
+	return keydef.Check("["+strings.Join(accepted, ", ")+"]", func(name, text string) error {
 		for _, channel := range configdef.SplitList(text) {
 			if !slices.Contains(accepted, channel) {
 				return notBuilt(name, channel)
@@ -192,7 +156,7 @@ func channels(accepted ...string) configdef.Validator {
 }
 
 func operations() configdef.Validator {
-	return textCheck("[c, u, d, t, none]", func(name, text string) error {
+	return keydef.Check("[c, u, d, t, none]", func(name, text string) error {
 		for _, op := range configdef.SplitList(text) {
 			if text != "none" && !slices.Contains([]string{"r", "c", "u", "d", "t"}, op) {
 				return configdef.InvalidValue(name, text, "list any of c, u, d and t, or write none alone")
@@ -203,14 +167,14 @@ func operations() configdef.Validator {
 }
 
 func keyColumns() configdef.Validator {
-	return parsedBy("table:column,column;...", func(text string) error {
+	return keydef.Text("table:column,column;...", func(text string) error {
 		_, err := parseKeyRules(text)
 		return err
 	})
 }
 
 func placeholder() configdef.Validator {
-	return parsedBy("text, or hex: and hexadecimal digits", func(text string) error {
+	return keydef.Text("text, or hex: and hexadecimal digits", func(text string) error {
 		_, err := parsePlaceholder(text)
 		return err
 	})
@@ -225,7 +189,7 @@ func parsePlaceholder(text string) ([]byte, error) {
 
 func tags() configdef.Validator {
 	form := regexp.MustCompile(`^[^=]+=[^=]+$`)
-	return textCheck("name=value,...", func(name, text string) error {
+	return keydef.Check("name=value,...", func(name, text string) error {
 		for _, tag := range configdef.SplitList(text) {
 			if !form.MatchString(tag) {
 				return configdef.InvalidValue(name, text, "write each tag as name=value")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 )
 
 // Release is a release of Debezium whose schemas the connector writes.
@@ -188,10 +189,7 @@ func (s *Settings) Mode(name string) string {
 }
 
 // Millis returns a setting that counts milliseconds.
-func (s *Settings) Millis(name string) time.Duration {
-	const longest = int64(100 * 365 * 24 * time.Hour / time.Millisecond)
-	return time.Duration(min(s.Values.Long(name), longest)) * time.Millisecond
-}
+func (s *Settings) Millis(name string) time.Duration { return keydef.Millis(s.Values.Long(name)) }
 
 // Patterns returns a setting that has the validator [PatternList], or nil if it is not set.
 func (s *Settings) Patterns(name string) Patterns {

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/troupeio/troupe/connectors"
-	"github.com/troupeio/troupe/connectors/internal/taskconfig"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 )
 
 // Plugin returns the connector.
@@ -18,7 +18,7 @@ func Plugin() connectors.Plugin {
 		Def:          definition,
 		Yields:       func(string, map[string]string) bool { return true },
 		LongNumbers:  true,
-		NewConnector: func() connectors.Connector { return &connector{} },
+		NewConnector: func() connectors.Connector { return &connector{keydef.Connector{Def: definition}} },
 		NewSinkTask:  func() connectors.SinkTask { return &task{} },
 	}
 }
@@ -26,24 +26,7 @@ func Plugin() connectors.Plugin {
 var definition = sync.OnceValue(define)
 
 // connector gives every task its whole configuration.
-type connector struct{ config map[string]string }
-
-// Start implements [connectors.Connector].
-func (c *connector) Start(_ context.Context, _ connectors.ConnectorContext, config map[string]string) error {
-	if _, err := definition().Parse(config); err != nil {
-		return connectors.ConfigError("%w", err)
-	}
-	c.config = config
-	return nil
-}
-
-// TaskConfigs implements [connectors.Connector].
-func (c *connector) TaskConfigs(_ context.Context, maxTasks int) ([]map[string]string, error) {
-	return taskconfig.Copies(c.config, maxTasks), nil
-}
-
-// Stop implements [connectors.Connector].
-func (c *connector) Stop(context.Context) error { return nil }
+type connector struct{ keydef.Connector }
 
 // Validate implements [connectors.Validator]. It reads the trust store, and sends no request: the endpoint would take
 // any request for a record.

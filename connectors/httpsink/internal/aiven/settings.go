@@ -3,12 +3,14 @@ package aiven
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/internal/httpclient"
 )
 
@@ -64,89 +66,91 @@ func define() *configdef.Def {
 		text, secret, list = configdef.String, configdef.PasswordType, configdef.List
 		high, medium, low  = configdef.High, configdef.Medium, configdef.Low
 	)
-	def := configdef.New()
-	var group string
-	order := map[string]int{}
-	add := func(name string, t configdef.Type, value any, v configdef.Validator, i configdef.Importance, doc string) {
-		def.Define(configdef.Key{Name: name, Type: t, Default: value, Validator: v, Importance: i, Doc: doc,
-			Group: group, Order: order[group]})
-		order[group]++
-	}
 	notBlank := textValidator("non-blank string", func(string) error { return nil })
 	endpoint := textValidator("HTTP(S) URL", checkURL)
 
-	group = "Connection"
-	add(urlSetting, text, configdef.Required, configdef.Composite(configdef.NonNull(), endpoint), high,
-		"The URL to which records are posted. It has no variables.")
-	add(proxyHostSetting, text, nil, textValidator("host name or address", checkHost), low,
-		"The host of an HTTP proxy. Without it, the worker's proxy settings apply.")
-	add(proxyPortSetting, configdef.Int, -1, configdef.Between(-1, 65535), low, "The port of the proxy.")
-	add(trustAllSetting, configdef.Boolean, false, nil, low,
-		"Whether to accept any server certificate. Anyone on the network path can then read the requests.")
-	add(trustStoreSetting, text, nil, nil, low,
-		"A JKS or PKCS12 file with the trusted certificates. Without it, the worker's default certificates apply.")
-	add(trustPasswordSetting, secret, nil, nil, low, "The password of the trust store.")
-	add(authTypeSetting, text, configdef.Required,
-		configdef.Composite(configdef.NonNull(), configdef.OneOfAnyCase(authNone, authOAuth, authStatic)), high,
-		"Where the Authorization header comes from: nowhere, a token endpoint, or "+authHeaderSetting+".")
-	add(authHeaderSetting, secret, nil, nil, medium,
-		"The whole Authorization header, with its scheme, for the type static.")
-	add(contentTypeSetting, text, nil, textValidator("non-blank string", checkHeaderValue), low,
-		"The Content-Type header. By default none is sent.")
-	add(headersSetting, list, "", listValidator("list of name:value", checkHeader), low,
-		"Further headers. A value may contain colons, but no commas.")
-	add(tokenURLSetting, text, nil, endpoint, high, "The URL of the OAuth token endpoint.")
-	add(grantFieldSetting, text, "grant_type", notBlank, high, "The form field that carries the grant type.")
-	add(grantSetting, text, "client_credentials", notBlank, high, "The grant type of token requests.")
-	add(idFieldSetting, text, "client_id", notBlank, high, "The form field that carries the client id in mode URL.")
-	add(clientIDSetting, text, nil, notBlank, high, "The OAuth client id.")
-	add(secretFieldSetting, text, "client_secret", nil, high,
-		"The form field that carries the client secret in mode URL.")
-	add(clientSecretSetting, secret, nil, nil, high, "The OAuth client secret.")
-	add(clientModeSetting, text, "HEADER", configdef.OneOfAnyCase("HEADER", "URL"), medium,
-		"How the client id and secret are sent: as basic authentication (HEADER), or in the form (URL).")
-	add(scopeSetting, text, nil, notBlank, low, "The scope of token requests.")
-	add(tokenMemberSetting, text, "access_token", notBlank, low,
-		"The member of the token endpoint's response that holds the token.")
-	add(renewOnSetting, list, "401", listValidator("list of statuses", checkStatus), low,
-		"The statuses after which a request is repeated with a new token.")
-
-	group = "Batching"
-	add(batchingSetting, configdef.Boolean, false, nil, high, "Whether a request carries several records.")
-	add(batchSizeSetting, configdef.Int, 500, configdef.Between(1, 1_000_000), medium,
-		"The most records in a batch. A batch also ends at 5 MiB.")
-	add(prefixSetting, text, "", nil, high, "The text before a batch's first record.")
-	add(suffixSetting, text, nil, nil, high, "The text after a batch's last record. By default a line feed.")
-	add(separatorSetting, text, nil, nil, high, "The text between the records of a batch. By default a line feed.")
-
-	group = "Delivery"
-	add("kafka.retry.backoff.ms", configdef.Long, nil, configdef.NullOr(configdef.Between(0, 86_400_000)), medium,
-		"Accepted without effect.")
-	add(retriesSetting, configdef.Int, 1, configdef.AtLeast(0), medium,
-		"How often a refused request is repeated. An outage does not count.")
-	add(backoffSetting, configdef.Int, 3000, configdef.AtLeast(0), medium,
-		"The pause before a refused request is repeated, and the first pause of an outage, in milliseconds.")
-
-	group = "Timeout"
-	add(timeoutSetting, configdef.Int, 30, configdef.AtLeast(1), low,
-		"The time limit for connecting, and for a request with its response, in seconds.")
-
-	group = "Errors Handling"
-	add("errors.tolerance", text, nil, nil, low,
-		"With all, and a dead letter queue or errors.log.enable, bad records are reported and skipped.")
-
-	group = "Format"
-	add(decimalSetting, text, "BASE64", configdef.OneOfAnyCase("BASE64", "NUMERIC"), low,
-		"How decimals are written in JSON.")
-
-	group = "Troupe"
-	add(outageSetting, text, "wait", configdef.OneOfAnyCase("wait", "fail"), low,
-		"With wait, an outage is retried until it ends. With fail, it counts as a refusal of the request.")
-	add(inFlightSetting, configdef.Int, 1, configdef.Between(1, 1000), medium,
-		"The concurrent requests of a task. Records stay in order for each key; without a key, for each partition.")
-	add(idempotencySetting, text, nil, textValidator("header name", checkHeaderName), low,
-		"A header that identifies the records of a request, so that the server can recognize a repetition.")
-	return def.AddRule(checkAuthorization).AddRule(checkProxy)
+	return configdef.New(slices.Concat(
+		keydef.GroupFrom(0, "Connection",
+			keydef.Key(urlSetting, text, configdef.Required, high, configdef.Composite(configdef.NonNull(), endpoint),
+				"The URL to which records are posted. It has no variables."),
+			keydef.Key(proxyHostSetting, text, nil, low, textValidator("host name or address", checkHost),
+				"The host of an HTTP proxy. Without it, the worker's proxy settings apply."),
+			keydef.Key(proxyPortSetting, configdef.Int, -1, low, configdef.Between(-1, 65535),
+				"The port of the proxy."),
+			keydef.Key(trustAllSetting, configdef.Boolean, false, low, nil,
+				"Whether to accept any server certificate. Anyone on the network path can then read the requests."),
+			keydef.Key(trustStoreSetting, text, nil, low, nil,
+				"A JKS or PKCS12 file with the trusted certificates. Without it, the worker's default certificates "+
+					"apply."),
+			keydef.Key(trustPasswordSetting, secret, nil, low, nil, "The password of the trust store."),
+			keydef.Key(authTypeSetting, text, configdef.Required, high,
+				configdef.Composite(configdef.NonNull(), configdef.OneOfAnyCase(authNone, authOAuth, authStatic)),
+				"Where the Authorization header comes from: nowhere, a token endpoint, or "+authHeaderSetting+"."),
+			keydef.Key(authHeaderSetting, secret, nil, medium, nil,
+				"The whole Authorization header, with its scheme, for the type static."),
+			keydef.Key(contentTypeSetting, text, nil, low, textValidator("non-blank string", checkHeaderValue),
+				"The Content-Type header. By default none is sent."),
+			keydef.Key(headersSetting, list, "", low, listValidator("list of name:value", checkHeader),
+				"Further headers. A value may contain colons, but no commas."),
+			keydef.Key(tokenURLSetting, text, nil, high, endpoint, "The URL of the OAuth token endpoint."),
+			keydef.Key(grantFieldSetting, text, "grant_type", high, notBlank,
+				"The form field that carries the grant type."),
+			keydef.Key(grantSetting, text, "client_credentials", high, notBlank, "The grant type of token requests."),
+			keydef.Key(idFieldSetting, text, "client_id", high, notBlank,
+				"The form field that carries the client id in mode URL."),
+			keydef.Key(clientIDSetting, text, nil, high, notBlank, "The OAuth client id."),
+			keydef.Key(secretFieldSetting, text, "client_secret", high, nil,
+				"The form field that carries the client secret in mode URL."),
+			keydef.Key(clientSecretSetting, secret, nil, high, nil, "The OAuth client secret."),
+			keydef.Key(clientModeSetting, text, "HEADER", medium, configdef.OneOfAnyCase("HEADER", "URL"),
+				"How the client id and secret are sent: as basic authentication (HEADER), or in the form (URL)."),
+			keydef.Key(scopeSetting, text, nil, low, notBlank, "The scope of token requests."),
+			keydef.Key(tokenMemberSetting, text, "access_token", low, notBlank,
+				"The member of the token endpoint's response that holds the token."),
+			keydef.Key(renewOnSetting, list, "401", low, listValidator("list of statuses", checkStatus),
+				"The statuses after which a request is repeated with a new token."),
+		),
+		keydef.GroupFrom(0, "Batching",
+			keydef.Key(batchingSetting, configdef.Boolean, false, high, nil,
+				"Whether a request carries several records."),
+			keydef.Key(batchSizeSetting, configdef.Int, 500, medium, configdef.Between(1, 1_000_000),
+				"The most records in a batch. A batch also ends at 5 MiB."),
+			keydef.Key(prefixSetting, text, "", high, nil, "The text before a batch's first record."),
+			keydef.Key(suffixSetting, text, nil, high, nil,
+				"The text after a batch's last record. By default a line feed."),
+			keydef.Key(separatorSetting, text, nil, high, nil,
+				"The text between the records of a batch. By default a line feed."),
+		),
+		keydef.GroupFrom(0, "Delivery",
+			keydef.Key("kafka.retry.backoff.ms", configdef.Long, nil, medium,
+				configdef.NullOr(configdef.Between(0, 86_400_000)), "Accepted without effect."),
+			keydef.Key(retriesSetting, configdef.Int, 1, medium, configdef.AtLeast(0),
+				"How often a refused request is repeated. An outage does not count."),
+			keydef.Key(backoffSetting, configdef.Int, 3000, medium, configdef.AtLeast(0),
+				"The pause before a refused request is repeated, and the first pause of an outage, in milliseconds."),
+		),
+		keydef.GroupFrom(0, "Timeout",
+			keydef.Key(timeoutSetting, configdef.Int, 30, low, configdef.AtLeast(1),
+				"The time limit for connecting, and for a request with its response, in seconds."),
+		),
+		keydef.GroupFrom(0, "Errors Handling",
+			keydef.Key("errors.tolerance", text, nil, low, nil,
+				"With all, and a dead letter queue or errors.log.enable, bad records are reported and skipped."),
+		),
+		keydef.GroupFrom(0, "Format",
+			keydef.Key(decimalSetting, text, "BASE64", low, configdef.OneOfAnyCase("BASE64", "NUMERIC"),
+				"How decimals are written in JSON."),
+		),
+		keydef.GroupFrom(0, "Troupe",
+			keydef.Key(outageSetting, text, "wait", low, configdef.OneOfAnyCase("wait", "fail"),
+				"With wait, an outage is retried until it ends. With fail, it counts as a refusal of the request."),
+			keydef.Key(inFlightSetting, configdef.Int, 1, medium, configdef.Between(1, 1000),
+				"The concurrent requests of a task. Records stay in order for each key; without a key, for "+
+					"each partition."),
+			keydef.Key(idempotencySetting, text, nil, low, textValidator("header name", checkHeaderName),
+				"A header that identifies the records of a request, so that the server can recognize a repetition."),
+		),
+	)...).AddRule(checkAuthorization).AddRule(checkProxy)
 }
 
 // invalid is the error of a validator. It does not quote the value, because URLs and headers may hold secrets.

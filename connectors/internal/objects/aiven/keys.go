@@ -74,8 +74,8 @@ func fileKeys() []key {
 		key{Name: "file.name.timestamp.source", Type: text, Default: "WALLCLOCK", Importance: low,
 			Validator: configdef.OneOfAnyCase("WALLCLOCK", "EVENT"),
 			Doc:       "Whether {{timestamp}} is the worker's clock or the record's timestamp."},
-		key{Name: "file.prefix.template", Type: text, Importance: medium, Doc: sink.NoEffect},
-		key{Name: "file.name.prefix", Type: text, Importance: medium, Doc: sink.NoEffect},
+		key{Name: "file.prefix.template", Type: text, Importance: medium, Doc: keydef.NoEffect},
+		key{Name: "file.name.prefix", Type: text, Importance: medium, Doc: keydef.NoEffect},
 	)
 }
 
@@ -97,7 +97,7 @@ func formatKeys() []key {
 		key{Name: "format.output.envelope", Type: boolean, Default: true, Importance: medium,
 			Doc: "Wrap the fields in an object or record. With false there must be exactly one field."},
 		key{Name: "avro.codec", Type: text, Default: "null", Importance: low,
-			Validator: sink.Supported([]string{"null", "deflate", "snappy", "zstandard"}, "bzip2", "xz"),
+			Validator: keydef.Supported([]string{"null", "deflate", "snappy", "zstandard"}, "bzip2", "xz"),
 			Doc:       "The compression of the blocks of Avro files."},
 		key{Name: listsSetting, Type: boolean, Default: true, Importance: low,
 			Doc: "Write Parquet lists with two levels, which cannot hold null. With false they have three levels."},

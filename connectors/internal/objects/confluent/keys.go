@@ -41,7 +41,7 @@ func (d Dialect) Keys(group []configdef.Key) []configdef.Key {
 }
 
 func (d Dialect) formats() configdef.Validator {
-	return sink.Classes(d.FormatPackage, jsonFormat, avroFormat, parquetFormat, bytesFormat)
+	return keydef.Classes(d.FormatPackage, jsonFormat, avroFormat, parquetFormat, bytesFormat)
 }
 
 func (d Dialect) connectorKeys() []key {
@@ -59,10 +59,10 @@ func (d Dialect) connectorKeys() []key {
 			Validator: configdef.Between(0, sink.MaxNameBytes),
 			Doc:       "The least number of digits of the offset in a name."},
 		key{Name: "avro.codec", Type: text, Default: "null", Importance: low,
-			Validator: sink.Supported([]string{"null", "deflate", "snappy"}, "bzip2"),
+			Validator: keydef.Supported([]string{"null", "deflate", "snappy"}, "bzip2"),
 			Doc:       "The compression of the blocks of Avro files."},
 		key{Name: "parquet.codec", Type: text, Default: "snappy", Importance: low,
-			Validator: sink.Supported([]string{"none", "snappy", "gzip", "zstd"}, "lz4", "lz4_raw", "brotli", "lzo"),
+			Validator: keydef.Supported([]string{"none", "snappy", "gzip", "zstd"}, "lz4", "lz4_raw", "brotli", "lzo"),
 			Doc:       "The compression of the pages of Parquet files."},
 		key{Name: "connect.meta.data", Type: boolean, Default: true, Importance: low,
 			Doc: "Keep the Connect schema's names, versions and parameters in the Avro schema."},
@@ -80,7 +80,7 @@ func (d Dialect) connectorKeys() []key {
 func (d Dialect) storageKeys() []key {
 	return keydef.Group("Storage",
 		key{Name: "storage.class", Type: class, Default: configdef.Required, Importance: high,
-			Validator: sink.Classes(d.StoragePackage, d.Storage), Doc: "The kind of store."},
+			Validator: keydef.Classes(d.StoragePackage, d.Storage), Doc: "The kind of store."},
 		key{Name: "topics.dir", Type: text, Default: "topics", Importance: high,
 			Doc: "The first directory of every name. It may be empty."},
 		key{Name: "directory.delim", Type: text, Default: "/", Importance: medium,
@@ -93,7 +93,7 @@ func (d Dialect) storageKeys() []key {
 func partitionerKeys() []key {
 	return keydef.Group("Partitioner",
 		key{Name: "partitioner.class", Type: class, Default: partitionerPackage + defaultPartitioner, Importance: high,
-			Validator: sink.Classes(partitionerPackage, defaultPartitioner, fieldPartitioner, timePartitioner,
+			Validator: keydef.Classes(partitionerPackage, defaultPartitioner, fieldPartitioner, timePartitioner,
 				dailyPartitioner, hourlyPartitioner), Doc: "How a record's directory is chosen."},
 		key{Name: "partition.field.name", Type: list, Default: "", Importance: medium,
 			Doc: "The fields of FieldPartitioner. A dot selects a nested field."},

@@ -12,8 +12,8 @@ import (
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/connectors/internal/objects/joda"
-	"github.com/troupeio/troupe/connectors/internal/objects/sink"
 )
 
 // The values of timestamp.extractor.
@@ -50,7 +50,7 @@ func Lacks(config map[string]string) error {
 	}
 	extractor := cmp.Or(get("timestamp.extractor"), wallclock)
 	if !slices.Contains([]string{wallclock, recordTime, recordField}, extractorName(extractor)) {
-		return sink.Unsupported("timestamp.extractor", extractor)
+		return keydef.Unsupported("timestamp.extractor", extractor)
 	}
 	if get("partitioner.class") != partitionerPackage+timePartitioner {
 		return nil
@@ -60,10 +60,10 @@ func Lacks(config map[string]string) error {
 	locale := strings.ToLower(get("locale"))
 	if isLanguage := len(locale) == 2 || len(locale) == 3; isLanguage && pattern.HasNames() &&
 		!slices.Contains([]string{"en", "us", "gb", "utc"}, locale) {
-		return sink.Unsupported("locale", "month and day names in the language "+locale)
+		return keydef.Unsupported("locale", "month and day names in the language "+locale)
 	}
 	if !pattern.Supports(get("timezone")) {
-		return sink.Unsupported("path.format", "names of time zones (z) other than UTC; Z, ZZ and ZZZ work")
+		return keydef.Unsupported("path.format", "names of time zones (z) other than UTC; Z, ZZ and ZZZ work")
 	}
 	return nil
 }

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math"
 	"time"
 
 	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 )
 
 // Options are the settings of a task.
@@ -90,6 +90,5 @@ func LimitKeys() []configdef.Key {
 
 // ParseLimits reads the settings of [LimitKeys].
 func ParseLimits(v *configdef.Values) Limits {
-	age := min(v.Long(AgeSetting), math.MaxInt64/int64(time.Millisecond))
-	return Limits{Age: time.Duration(age) * time.Millisecond, Bytes: v.Long(BytesSetting)}
+	return Limits{Age: keydef.Millis(v.Long(AgeSetting)), Bytes: v.Long(BytesSetting)}
 }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine"
-	"github.com/troupeio/troupe/connectors/internal/taskconfig"
 	"github.com/troupeio/troupe/internal/advice"
 )
 
@@ -56,21 +56,13 @@ func (c *Class) Plugin() connectors.Plugin {
 		Class: c.Name, TaskClass: c.TaskName, Kind: connectors.SinkKind, Version: connectors.TroupeVersion,
 		Def: c.Def, Lacks: c.Lacks,
 		Yields:       func(string, map[string]string) bool { return true },
-		NewConnector: func() connectors.Connector { return &connector{class: c} },
+		NewConnector: func() connectors.Connector { return &connector{keydef.Connector{Def: c.Def}, c} },
 		NewSinkTask:  func() connectors.SinkTask { return engine.NewTask(c.configure) },
 	}
 }
 
-func (c *Class) parse(config map[string]string) (*configdef.Values, error) {
-	v, err := c.Def().Parse(config)
-	if err != nil {
-		return nil, connectors.ConfigError("%w", err)
-	}
-	return v, nil
-}
-
 func (c *Class) configure(tc connectors.SinkTaskContext, config map[string]string) (engine.Options, error) {
-	v, err := c.parse(config)
+	v, err := keydef.Parse(c.Def(), config)
 	if err != nil {
 		return engine.Options{}, err
 	}
@@ -88,14 +80,14 @@ func isMissing(err error) bool { return advice.Of(err).Cause == advice.NotFound 
 
 // connector gives every task the same configuration.
 type connector struct {
-	class  *Class
-	config map[string]string
+	keydef.Connector
+	class *Class
 }
 
 // Start implements [connectors.Connector]. Only a missing bucket fails it: the tasks may run on nodes with other
 // routes and credentials, and they report their own problems.
 func (c *connector) Start(ctx context.Context, cc connectors.ConnectorContext, config map[string]string) error {
-	v, err := c.class.parse(config)
+	v, err := c.Configure(config)
 	if err != nil {
 		return err
 	}
@@ -107,21 +99,12 @@ func (c *connector) Start(ctx context.Context, cc connectors.ConnectorContext, c
 	for _, warning := range append(c.class.Warnings(v), routerWarnings(config)...) {
 		cc.Log().Warn(warning)
 	}
-	c.config = config
 	return nil
 }
 
-// TaskConfigs implements [connectors.Connector].
-func (c *connector) TaskConfigs(_ context.Context, maxTasks int) ([]map[string]string, error) {
-	return taskconfig.Copies(c.config, maxTasks), nil
-}
-
-// Stop implements [connectors.Connector].
-func (c *connector) Stop(context.Context) error { return nil }
-
 // Validate implements [connectors.Validator]. It reports a missing bucket.
 func (c *connector) Validate(ctx context.Context, config map[string]string) (map[string][]string, error) {
-	if v, err := c.class.parse(config); err == nil { // the definition reports its own errors
+	if v, err := c.Def().Parse(config); err == nil { // the definition reports its own errors
 		connection := c.class.Connection(v)
 		if err := connection.checkBucket(ctx); isMissing(err) {
 			return map[string][]string{connection.BucketSetting: {err.Error()}}, nil
@@ -135,7 +118,7 @@ func (c *connector) ValidateOffline(map[string]string) map[string][]string { ret
 
 // Warnings returns the warnings about a valid configuration.
 func (c *connector) Warnings(config map[string]string) []string {
-	v, err := c.class.parse(config)
+	v, err := c.Def().Parse(config)
 	if err != nil {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors/internal/cdc"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/replication"
 )
 
@@ -29,24 +30,22 @@ const (
 	modeDisabled  = "disabled"
 )
 
-func key(name string, t configdef.Type, def any, v configdef.Validator, doc string) configdef.Key {
-	return configdef.Key{Name: name, Type: t, Default: def, Validator: v, Doc: doc, Importance: configdef.Medium}
-}
+const medium = configdef.Medium
 
 func text(name string, def any, doc string, values ...string) configdef.Key {
 	if len(values) == 0 {
-		return key(name, configdef.String, def, nil, doc)
+		return keydef.Key(name, configdef.String, def, medium, nil, doc)
 	}
-	return key(name, configdef.String, def, cdc.OneOf(values), doc)
+	return keydef.Key(name, configdef.String, def, medium, cdc.OneOf(values), doc)
 }
 
 func flag(name string, def bool, doc string) configdef.Key {
-	return key(name, configdef.Boolean, def, nil, doc)
+	return keydef.Key(name, configdef.Boolean, def, medium, nil, doc)
 }
 
 // checked returns a STRING setting whose value must pass check.
 func checked(name string, def any, form string, check func(string) error, doc string) configdef.Key {
-	return key(name, configdef.String, def, configdef.Lambda(func(name string, value any) error {
+	return keydef.Key(name, configdef.String, def, medium, configdef.Lambda(func(name string, value any) error {
 		if text, ok := value.(string); ok {
 			if err := check(text); err != nil {
 				return configdef.InvalidValue(name, text, err.Error())
@@ -68,12 +67,7 @@ func matching(name, def, pattern, form, doc string) configdef.Key {
 
 // Keys returns the settings that only the PostgreSQL connector has, except those of column types.
 func Keys() (keys []configdef.Key) {
-	group := func(name string, members ...configdef.Key) {
-		for i, k := range members {
-			k.Group, k.Order = name, 100+i // after the shared settings of the group
-			keys = append(keys, k)
-		}
-	}
+	group := func(name string, members ...configdef.Key) { keys = append(keys, cdc.Group(name, members...)...) }
 	group("CONNECTION", text("database.dbname", nil, "Database whose changes the connector captures."))
 	group("CONNECTION_ADVANCED", flag("database.tcpKeepAlive", true, cdc.NoEffect))
 	group("CONNECTION_ADVANCED_SSL",
@@ -81,17 +75,18 @@ func Keys() (keys []configdef.Key) {
 			"disable", "allow", "prefer", "require", "verify-ca", "verify-full"),
 		text("database.sslcert", nil, "File with the client's certificate."),
 		text("database.sslkey", nil, "File with the client's key: PKCS #8 in PEM or DER, or a .p12 or .pfx store."),
-		key("database.sslpassword", configdef.PasswordType, nil, nil, "Password of database.sslkey."),
+		keydef.Key("database.sslpassword", configdef.PasswordType, nil, medium, nil, "Password of database.sslkey."),
 		text("database.sslrootcert", nil, "File with the certificate authorities to trust."),
-		key("database.sslfactory", configdef.String, nil, cdc.OnlyDefault("org.postgresql.ssl.LibPQFactory",
-			"org.postgresql.ssl.NonValidatingFactory", "org.postgresql.ssl.DefaultJavaSSLFactory"),
+		keydef.Key("database.sslfactory", configdef.String, nil, medium,
+			cdc.OnlyDefault("org.postgresql.ssl.LibPQFactory", "org.postgresql.ssl.NonValidatingFactory",
+				"org.postgresql.ssl.DefaultJavaSSLFactory"),
 			"One of the JDBC driver's own socket factories, which selects the certificates to trust."),
 	)
 	group("CONNECTION_ADVANCED_REPLICATION", replicationKeys()...)
 	group("CONNECTOR",
-		key("message.prefix.include.list", configdef.List, nil, cdc.PatternList(),
+		keydef.Key("message.prefix.include.list", configdef.List, nil, medium, cdc.PatternList(),
 			"Patterns of the prefixes of the logical decoding messages to capture."),
-		key("message.prefix.exclude.list", configdef.List, nil, cdc.PatternList(),
+		keydef.Key("message.prefix.exclude.list", configdef.List, nil, medium, cdc.PatternList(),
 			"Patterns of the prefixes of the logical decoding messages to skip."),
 		flag(viaRootSetting, false,
 			"Creates the publication so that the changes of partitions go to the topic of their partitioned table."),
@@ -105,20 +100,22 @@ func Keys() (keys []configdef.Key) {
 	group("CONNECTOR_SNAPSHOT",
 		text("snapshot.isolation.mode", "serializable", cdc.NoEffect,
 			"serializable", "repeatable_read", "read_committed", "read_uncommitted"),
-		key("snapshot.locking.mode", configdef.String, "none", cdc.OneOf([]string{"none", "shared"}, "custom"),
-			cdc.NoEffect),
+		keydef.Key("snapshot.locking.mode", configdef.String, "none", medium,
+			cdc.OneOf([]string{"none", "shared"}, "custom"), cdc.NoEffect),
 		text("snapshot.locking.mode.custom.name", nil, cdc.NoEffect),
 	)
 	group("FILTERS",
-		key("schema.include.list", configdef.List, nil, cdc.PatternList(), "Patterns of the schemas to capture."),
-		key("schema.exclude.list", configdef.List, nil, cdc.PatternList(), "Patterns of the schemas to skip."),
+		keydef.Key("schema.include.list", configdef.List, nil, medium, cdc.PatternList(),
+			"Patterns of the schemas to capture."),
+		keydef.Key("schema.exclude.list", configdef.List, nil, medium, cdc.PatternList(),
+			"Patterns of the schemas to skip."),
 	)
 	return keys
 }
 
 func replicationKeys() []configdef.Key {
 	return []configdef.Key{
-		key("plugin.name", configdef.String, "pgoutput", cdc.OneOf([]string{"pgoutput"}, "decoderbufs"),
+		keydef.Key("plugin.name", configdef.String, "pgoutput", medium, cdc.OneOf([]string{"pgoutput"}, "decoderbufs"),
 			"Output plugin of the slot."),
 		matching(SlotSetting, "debezium", `^[a-z0-9_]{1,63}$`, "1 to 63 lower-case letters, digits and underscores",
 			"Replication slot, which the connector creates. Each connector of a server needs its own."),
@@ -136,13 +133,13 @@ func replicationKeys() []configdef.Key {
 		checked(paramsSetting, nil, "name=value;...",
 			func(text string) error { _, err := parseParams(text); return err },
 			"Further options of pgoutput, such as origin=none."),
-		key("slot.max.retries", configdef.Int, 6, nil, cdc.NoEffect),
-		key("slot.retry.delay.ms", configdef.Long, 10000, nil, cdc.NoEffect),
-		key("status.update.interval.ms", configdef.Int, 10000, configdef.AtLeast(1),
+		keydef.Key("slot.max.retries", configdef.Int, 6, medium, nil, cdc.NoEffect),
+		keydef.Key("slot.retry.delay.ms", configdef.Long, 10000, medium, nil, cdc.NoEffect),
+		keydef.Key("status.update.interval.ms", configdef.Int, 10000, medium, configdef.AtLeast(1),
 			"Longest time between two status messages to the server."),
-		key("lsn.flush.timeout.ms", configdef.Long, 30000, nil, cdc.NoEffect),
+		keydef.Key("lsn.flush.timeout.ms", configdef.Long, 30000, medium, nil, cdc.NoEffect),
 		text("lsn.flush.timeout.action", "fail", cdc.NoEffect),
-		key("xmin.fetch.interval.ms", configdef.Long, 0, configdef.AtLeast(0),
+		keydef.Key("xmin.fetch.interval.ms", configdef.Long, 0, medium, configdef.AtLeast(0),
 			"Interval at which the slot's catalog_xmin is read for source.xmin; 0 for never."),
 		text(MismatchSetting, "no_validation", "With trust_slot or trust_greater_lsn the connector continues at a "+
 			"slot that is ahead of its offset, and the changes between them are lost. trust_slot also accepts a "+

@@ -11,7 +11,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
-	"github.com/troupeio/troupe/connectors/internal/taskconfig"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/internal/advice"
 )
 
@@ -23,15 +23,12 @@ func Plugin() connectors.Plugin {
 		Class: prefix + "S3SourceConnector", TaskClass: prefix + "S3SourceTask",
 		Kind: connectors.SourceKind, Version: connectors.TroupeVersion, Def: def,
 		Yields:        func(string, map[string]string) bool { return true },
-		NewConnector:  func() connectors.Connector { return &connector{def: def} },
+		NewConnector:  func() connectors.Connector { return &connector{keydef.Connector{Def: def}} },
 		NewSourceTask: func() connectors.SourceTask { return &task{def: def} },
 	}
 }
 
-type connector struct {
-	def    definition
-	config map[string]string
-}
+type connector struct{ keydef.Connector }
 
 // offsetLister is implemented by the worker's offset reader of a connector.
 type offsetLister interface {
@@ -40,10 +37,9 @@ type offsetLister interface {
 
 // Start refuses the offsets of the Java class. Ignoring them would restore every record a second time.
 func (c *connector) Start(ctx context.Context, cc connectors.ConnectorContext, config map[string]string) error {
-	if _, err := parseSettings(c.def(), config); err != nil {
+	if _, err := c.Configure(config); err != nil {
 		return err
 	}
-	c.config = config
 	lister, ok := cc.Offsets().(offsetLister)
 	if !ok {
 		return nil
@@ -68,15 +64,13 @@ func foreignOffset(partition *data.MapValue, cause error) error {
 }
 
 // TaskConfigs gives each task a share of the partitions, including those that have no objects yet.
-func (c *connector) TaskConfigs(_ context.Context, maxTasks int) ([]map[string]string, error) {
-	configs := taskconfig.Copies(c.config, maxTasks)
+func (c *connector) TaskConfigs(ctx context.Context, maxTasks int) ([]map[string]string, error) {
+	configs, err := c.Connector.TaskConfigs(ctx, maxTasks)
 	for i := range configs {
 		configs[i][shareKey] = fmt.Sprintf(shareFormat, i, maxTasks)
 	}
-	return configs, nil
+	return configs, err
 }
-
-func (*connector) Stop(context.Context) error { return nil }
 
 // AlterOffsets implements [connectors.OffsetAlterer].
 func (*connector) AlterOffsets(_ context.Context, _ map[string]string, offsets []connectors.PartitionOffset,

@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
-	"github.com/troupeio/troupe/connectors/internal/objects/sink"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/connectors/s3/internal/store"
 	"github.com/troupeio/troupe/internal/avrodata"
 )
@@ -64,7 +64,7 @@ type definition = func() *configdef.Def
 
 func define() *configdef.Def {
 	const high, medium, low = configdef.High, configdef.Medium, configdef.Low
-	def := configdef.New(store.ConfluentKeys()...).AddRule(store.ConfluentRule).SetClasses(store.AnyClass{})
+	def := configdef.New(store.ConfluentKeys()...).AddRule(store.ConfluentRule).SetClasses(keydef.AnyClass{})
 	for _, k := range []configdef.Key{
 		{Name: formatKey, Type: configdef.String, Default: configdef.Required, Importance: high,
 			Validator: configdef.Lambda(checkFormat, "a format of the S3 sink"),
@@ -104,7 +104,7 @@ func define() *configdef.Def {
 	}
 	for _, name := range []string{"storage.class", "partitioner.class", "partition.field.name", "partition.duration.ms",
 		"path.format", "locale", "timezone", "timestamp.extractor", "timestamp.field", "task.batch.size"} {
-		def.Define(configdef.Key{Name: name, Type: configdef.String, Importance: low, Doc: sink.NoEffect})
+		def.Define(configdef.Key{Name: name, Type: configdef.String, Importance: low, Doc: keydef.NoEffect})
 	}
 	return def.TakePrefix(store.ConfluentPrefix).TakePrefix("confluent.").TakePrefix("bucket.")
 }
@@ -139,9 +139,9 @@ type settings struct {
 }
 
 func parseSettings(def *configdef.Def, config map[string]string) (*settings, error) {
-	v, err := def.Parse(config)
+	v, err := keydef.Parse(def, config)
 	if err != nil {
-		return nil, connectors.ConfigError("%w", err)
+		return nil, err
 	}
 	values, _ := encodingOf(v.String(formatKey))
 	separator, ok := config[separatorKey] // the parsed value is trimmed
@@ -154,7 +154,7 @@ func parseSettings(def *configdef.Def, config map[string]string) (*settings, err
 			v.String(tombstoneKey), v.String(extensionKey), values),
 		separator: []byte(separator),
 		avro:      avrodata.Options{Enhanced: v.Bool(enhancedKey), Metadata: v.Bool(metadataKey), FlattenSingle: true},
-		interval:  time.Duration(v.Long(pollKey)) * time.Millisecond,
+		interval:  keydef.Millis(v.Long(pollKey)),
 		batch:     v.Int(batchKey),
 		tolerant:  !strings.EqualFold(v.String(onErrorKey), "fail"),
 	}, nil

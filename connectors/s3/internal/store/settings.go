@@ -2,11 +2,11 @@ package store
 
 import (
 	"cmp"
-	"math"
 	"strings"
 	"time"
 
 	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/internal/awsauth"
 	"github.com/troupeio/troupe/internal/retry"
 )
@@ -101,8 +101,8 @@ func ParseConfluent(v *configdef.Values) Config {
 		ProxyPassword: v.Password("s3.proxy.password"),
 		Encryption:    v.String("s3.ssea.name"), KMSKey: v.String("s3.sse.kms.key.id"),
 		CustomerKey: v.Password("s3.sse.customer.key"),
-		Attempts:    v.Int("s3.part.retries"), Pause: Millis(v.Long("retry.backoff.ms")),
-		Backoff: retry.Backoff{Initial: Millis(v.Long("s3.retry.backoff.ms")), Max: maxBackoff, Jitter: 0.2},
+		Attempts:    v.Int("s3.part.retries"), Pause: keydef.Millis(max(v.Long("retry.backoff.ms"), 0)),
+		Backoff: retry.Backoff{Initial: keydef.Millis(v.Long("s3.retry.backoff.ms")), Max: maxBackoff, Jitter: 0.2},
 		Settings: SettingNames{Bucket: "s3.bucket.name", Region: "s3.region", Endpoint: "store.url",
 			AccessKey: "aws.access.key.id", SecretKey: "aws.secret.access.key"},
 	}
@@ -122,11 +122,6 @@ func ParseConfluent(v *configdef.Values) Config {
 	return c
 }
 
-// Millis converts a setting in milliseconds. A negative value gives 0, and a huge one does not overflow.
-func Millis(ms int64) time.Duration {
-	return time.Duration(min(max(ms, 0), math.MaxInt64/4/int64(time.Millisecond))) * time.Millisecond
-}
-
 // URLValidator accepts null, the empty string and endpoints.
 func URLValidator() configdef.Validator { return urlValidator(false) }
 
@@ -135,14 +130,12 @@ func urlValidator(withUser bool) configdef.Validator {
 	if withUser {
 		parse = parseHTTP
 	}
-	return configdef.Lambda(func(name string, value any) error {
-		if text, _ := value.(string); text != "" {
-			if _, err := parse(text); err != nil {
-				return configdef.ErrorOn(name, "%s: %v", name, err)
-			}
+	return keydef.Check("an http or https URL", func(name, text string) error {
+		if _, err := parse(text); err != nil {
+			return configdef.ErrorOn(name, "%s: %v", name, err)
 		}
 		return nil
-	}, "an http or https URL")
+	})
 }
 
 // ProviderValidator accepts the credentials providers that [awsauth.ProviderOf] knows, and the class other.
@@ -152,14 +145,6 @@ func ProviderValidator(other string) configdef.Validator {
 		if _, ok := awsauth.ProviderOf(string(class)); ok || class == "" || string(class) == other {
 			return nil
 		}
-		return configdef.NotBuilt(configdef.ErrorOn(name, "%s: Troupe has no credentials provider %s", name,
-			string(class)))
+		return keydef.NeedsJar(name, "%s: Troupe has no credentials provider %s", name, string(class))
 	}, "the default, environment, profile, web identity, container or instance provider of the AWS SDK for Java")
 }
-
-// AnyClass is the class resolver of the connectors' definitions. Their classes are not plugins, and validators check
-// them.
-type AnyClass struct{}
-
-// ResolveClass returns name.
-func (AnyClass) ResolveClass(name string) (string, bool) { return name, true }

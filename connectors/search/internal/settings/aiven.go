@@ -18,22 +18,23 @@ const (
 
 func (c Class) aivenDef() *configdef.Def {
 	documents := append(c.documentKeys(),
-		key(strategyKey, configdef.String, "topic.partition.offset", low,
+		keydef.Key(strategyKey, configdef.String, "topic.partition.offset", low,
+			configdef.OneOfAnyCase("none", "record.key", "topic.partition.offset"),
 			"The id of a document if the key is ignored. With none the server chooses it, and a repeated record "+
-				"becomes a duplicate.", configdef.OneOfAnyCase("none", "record.key", "topic.partition.offset")),
-		key(ConflictKey, configdef.String, "fail", low,
+				"becomes a duplicate."),
+		keydef.Key(ConflictKey, configdef.String, "fail", low,
+			configdef.OneOfAnyCase("ignore", "warn", "fail", "report"),
 			"What happens to a record that is older than its document. Records that may have been sent before are "+
-				"exempt.", configdef.OneOfAnyCase("ignore", "warn", "fail", "report")))
+				"exempt."))
 	streams := []configdef.Key{
-		key("data.stream.enabled", configdef.Boolean, false, medium,
+		keydef.Key("data.stream.enabled", configdef.Boolean, false, medium, nil,
 			"If true, each topic is written to a data stream instead of an index."),
-		key("data.stream.prefix", configdef.String, nil, medium, "If set, it precedes the topic in a stream's name.",
-			configdef.NonEmpty()),
-		key(timestampFieldKey, configdef.String, "@timestamp", medium,
-			"The data stream's time field. If it is @timestamp and a value lacks it, the record's timestamp is added.",
-			configdef.NonEmpty()),
+		keydef.Key("data.stream.prefix", configdef.String, nil, medium, configdef.NonEmpty(),
+			"If set, it precedes the topic in a stream's name."),
+		keydef.Key(timestampFieldKey, configdef.String, "@timestamp", medium, configdef.NonEmpty(),
+			"The data stream's time field. If it is @timestamp and a value lacks it, the record's timestamp is added."),
 	}
-	tls := append(c.tlsKeys(), key(trustAllKey, configdef.Boolean, false, low,
+	tls := append(c.tlsKeys(), keydef.Key(trustAllKey, configdef.Boolean, false, low, nil,
 		"If true, the server's certificate is not checked. Use it only in tests."))
 	keys := group("Connector", c.urlKeys(), c.deliveryKeys())
 	if c == Aiven3 {
@@ -43,19 +44,17 @@ func (c Class) aivenDef() *configdef.Def {
 		return configdef.New(keys...).AddRule(checkAuthentication).AddRule(c.checkTLS).AddRule(checkAivenUpsert)
 	}
 	documents = append(documents,
-		key(routingKey, configdef.String, "none", low,
-			"The source of a document's routing value: the record's key, or a member of its value.",
-			configdef.OneOfAnyCase("none", "key", "value")),
-		key(RoutingPointerKey, configdef.String, nil, low,
-			"The member of the value that routes the document, such as /customer/id.",
-			configdef.Lambda(checkPointer, "a JSON Pointer")))
-	streams = append(streams, key(templateKey, configdef.String, nil, medium,
+		keydef.Key(routingKey, configdef.String, "none", low, configdef.OneOfAnyCase("none", "key", "value"),
+			"The source of a document's routing value: the record's key, or a member of its value."),
+		keydef.Key(RoutingPointerKey, configdef.String, nil, low, configdef.Lambda(checkPointer, "a JSON Pointer"),
+			"The member of the value that routes the document, such as /customer/id."))
+	streams = append(streams, keydef.Key(templateKey, configdef.String, nil, medium, nil,
 		"The index template of the data streams. It is created if it is missing."))
 	resources := []configdef.Key{
-		key(resourceTypeKey, configdef.String, "none", low,
-			"The kind of the existing resources that topics are mapped to.",
-			configdef.OneOfAnyCase("index", "data_stream", "index_alias", "none")),
-		key(c.ResourcesKey(), configdef.List, nil, low, resourcesDoc),
+		keydef.Key(resourceTypeKey, configdef.String, "none", low,
+			configdef.OneOfAnyCase("index", "data_stream", "index_alias", "none"),
+			"The kind of the existing resources that topics are mapped to."),
+		keydef.Key(c.ResourcesKey(), configdef.List, nil, low, nil, resourcesDoc),
 	}
 	keys = slices.Concat(keys, group("TLS Configuration for HTTPS", tls), group("Basic Authentication", loginKeys()),
 		group("AWS Access", awsAccessKeys()), group("AWS STS Access", awsRoleKeys()),

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/codec/configdef"
-	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/internal/awsauth"
 	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/redact"
@@ -131,15 +131,11 @@ type Config struct {
 // defaultReadTimeout replaces the Java classes' three seconds, which a bulk request often exceeds.
 const defaultReadTimeout = time.Minute
 
-func millis(v *configdef.Values, name string) time.Duration {
-	return time.Duration(min(v.Long(name), 365*day)) * time.Millisecond
-}
-
 // Parse reads a configuration. Its error has the class Configuration.
 func (c Class) Parse(config map[string]string) (*Config, error) {
-	v, err := c.Def().Parse(config)
+	v, err := keydef.Parse(c.Def(), config)
 	if err != nil {
-		return nil, connectors.ConfigError("%w", err)
+		return nil, err
 	}
 	return newConfig(c, v), nil
 }
@@ -159,12 +155,13 @@ func newConfig(class Class, v *configdef.Values) *Config {
 		AWSService: v.String("aws.service.signing.name"),
 		TLS:        class.tlsSettings(v),
 
-		ConnectTimeout: millis(v, "connection.timeout.ms"), ReadTimeout: defaultReadTimeout, IdleTimeout: time.Minute,
+		ConnectTimeout: keydef.Millis(v.Long("connection.timeout.ms")),
+		ReadTimeout:    defaultReadTimeout, IdleTimeout: time.Minute,
 
 		BatchRecords: v.Int("batch.size"), BatchBytes: v.Int("bulk.size.bytes"),
 		InFlight: v.Int("max.in.flight.requests"), Buffered: v.Int("max.buffered.records"),
-		Retries: v.Int("max.retries"), Backoff: millis(v, "retry.backoff.ms"),
-		Linger: millis(v, "linger.ms"), FlushTimeout: millis(v, "flush.timeout.ms"),
+		Retries: v.Int("max.retries"), Backoff: keydef.Millis(v.Long("retry.backoff.ms")),
+		Linger: keydef.Millis(v.Long("linger.ms")), FlushTimeout: keydef.Millis(v.Long("flush.timeout.ms")),
 
 		IgnoreKey:    Topics{v.Bool(KeyIgnoreKey), v.List("topic.key.ignore")},
 		IgnoreSchema: Topics{v.Bool(SchemaIgnoreKey), v.List("topic.schema.ignore")},
@@ -178,7 +175,7 @@ func newConfig(class Class, v *configdef.Values) *Config {
 		c.URLs = append(c.URLs, class.parseURL(text))
 	}
 	if v.Given(ReadTimeoutKey) {
-		c.ReadTimeout = millis(v, ReadTimeoutKey)
+		c.ReadTimeout = keydef.Millis(v.Long(ReadTimeoutKey))
 	}
 	if c.Tombstones == Fail && !v.Given(NullValuesKey) {
 		c.Tombstones = ""

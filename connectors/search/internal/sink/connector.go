@@ -8,8 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupeio/troupe/connectors"
-	"github.com/troupeio/troupe/connectors/internal/taskconfig"
+	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/connectors/search/internal/server"
 	"github.com/troupeio/troupe/connectors/search/internal/settings"
 	"github.com/troupeio/troupe/internal/advice"
@@ -22,31 +21,21 @@ const validationTimeout = 15 * time.Second
 
 // Connector gives each task the whole configuration.
 type Connector struct {
-	Class  settings.Class
-	config map[string]string
+	keydef.Connector
+	class settings.Class
 }
-
-// Start checks the settings.
-func (c *Connector) Start(_ context.Context, _ connectors.ConnectorContext, config map[string]string) error {
-	c.config = config
-	_, err := c.Class.Parse(config)
-	return err
-}
-
-// TaskConfigs returns the connector's configuration for each task.
-func (c *Connector) TaskConfigs(_ context.Context, maxTasks int) ([]map[string]string, error) {
-	return taskconfig.Copies(c.config, maxTasks), nil
-}
-
-// Stop does nothing.
-func (c *Connector) Stop(context.Context) error { return nil }
 
 var _ contract.OfflineValidator = (*Connector)(nil)
+
+// NewConnector returns the connector of a class.
+func NewConnector(class settings.Class) *Connector {
+	return &Connector{keydef.Connector{Def: class.Def}, class}
+}
 
 // ValidateOffline checks the class's settings against those that every sink has. It does not connect.
 func (c *Connector) ValidateOffline(config map[string]string) map[string][]string {
 	out := make(map[string][]string)
-	s, err := c.Class.Parse(config)
+	s, err := c.class.Parse(config)
 	if err != nil {
 		return out // the definition reports it
 	}
@@ -57,7 +46,7 @@ func (c *Connector) ValidateOffline(config map[string]string) map[string][]strin
 	}
 	if len(s.Resources) > 0 && len(common.Transforms) == 0 { // a transform may rename the topics
 		for _, topic := range common.Topics {
-			if key := c.Class.ResourcesKey(); s.Resources[topic] == "" {
+			if key := c.class.ResourcesKey(); s.Resources[topic] == "" {
 				out[key] = append(out[key], key+" has no entry for the topic "+topic)
 			}
 		}
@@ -81,7 +70,7 @@ func reportingSetting(s *settings.Config) string {
 // Validate also checks that the server responds, accepts the credentials and has the mapped resources.
 func (c *Connector) Validate(ctx context.Context, config map[string]string) (map[string][]string, error) {
 	out := c.ValidateOffline(config)
-	s, err := c.Class.Parse(config)
+	s, err := c.class.Parse(config)
 	if err != nil || len(out) > 0 {
 		return out, nil
 	}
@@ -100,7 +89,7 @@ func (c *Connector) Validate(ctx context.Context, config map[string]string) (map
 		out[setting] = []string{"Cannot connect to the server: " + err.Error()}
 		return out, nil
 	}
-	key := c.Class.ResourcesKey()
+	key := c.class.ResourcesKey()
 	for _, name := range slices.Compact(slices.Sorted(maps.Values(s.Resources))) {
 		if exists, err := client.Exists(ctx, name); err == nil && !exists { // after an error the task decides
 			out[key] = append(out[key], missingResource(name))
