@@ -373,7 +373,7 @@ func clientConfig(client connectconfig.Client, property string) (configdef.Key, 
 	if !ok || e.Documentation == "" { // or not declared in Kafka
 		return configdef.Key{}, false
 	}
-	k := configdef.Key{Name: e.Name, Doc: e.Documentation, Type: clientTypes[e.Type], Importance: clientImportance[e.Importance]}
+	k := configdef.Key{Name: e.Name, Doc: e.Documentation, Type: e.Type.Def(), Importance: clientImportance[e.Importance]}
 	switch {
 	case e.Required:
 		k.Default = configdef.Required
@@ -384,9 +384,5 @@ func clientConfig(client connectconfig.Client, property string) (configdef.Key, 
 	}
 	return k, true
 }
-
-var clientTypes = map[kafkaprops.Type]configdef.Type{kafkaprops.Boolean: configdef.Boolean, kafkaprops.Int: configdef.Int, kafkaprops.Short: configdef.Short,
-	kafkaprops.Long: configdef.Long, kafkaprops.Double: configdef.Double, kafkaprops.String: configdef.String, kafkaprops.List: configdef.List,
-	kafkaprops.Class: configdef.ClassType, kafkaprops.Password: configdef.PasswordType}
 
 var clientImportance = map[string]configdef.Importance{"HIGH": configdef.High, "MEDIUM": configdef.Medium, "LOW": configdef.Low}

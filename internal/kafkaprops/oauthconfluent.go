@@ -20,7 +20,7 @@ func (l *saslLogin) confluentTokens(m loginModule) (tokenSource, error) {
 	if err != nil {
 		return nil, err
 	}
-	servers := splitList(m.options[option])
+	servers := configdef.SplitList(m.options[option])
 	if len(servers) == 0 || slices.ContainsFunc(servers, func(s string) bool { return !isHTTP(s) }) {
 		return nil, configdef.ErrorOn(jaasName, "Confluent's token handler needs http or https URLs as %s in %s",
 			option, jaasName)

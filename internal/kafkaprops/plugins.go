@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/troupeio/troupe/codec/configdef"
 )
 
 // PluginClasses are the Java classes that a client's properties name.
@@ -22,7 +24,7 @@ const SkippedText = "it only observes records, and Troupe has its own metrics an
 
 // PluginsOf returns the plugins of a producer or consumer with the given effective properties.
 func PluginsOf(kind Kind, props map[string]string) (c PluginClasses) {
-	for _, class := range splitList(props["interceptor.classes"]) {
+	for _, class := range configdef.SplitList(props["interceptor.classes"]) {
 		if observer.MatchString(class) {
 			c.Skipped = append(c.Skipped, class)
 		} else if class != "" {

@@ -11,7 +11,7 @@ func consumerTable() []Entry {
 			Note: "The consumer group; without it partitions are assigned manually and the group's other " +
 				"properties have no effect.", set: (*build).group},
 		{Name: "group.instance.id", Type: String, Null: true, Importance: "MEDIUM", Valid: "non-empty string", Effect: Mapped,
-			Note: "Static membership, as Kafka's.", check: nonEmpty, by: "group.id"},
+			Note: "Static membership, as Kafka's.", check: nonEmpty(), by: "group.id"},
 		{Name: "group.protocol", Type: String, Default: "classic", Importance: "HIGH", Valid: "(case insensitive) [CONSUMER, CLASSIC]", Effect: Mapped,
 			Note: "`consumer` lets the broker assign partitions (KIP-848).", check: oneOfAnyCase("CONSUMER", "CLASSIC"), by: "group.id"},
 		{Name: "group.remote.assignor", Type: String, Null: true, Importance: "MEDIUM", Effect: Mapped,

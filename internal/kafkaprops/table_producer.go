@@ -18,7 +18,7 @@ func producerTable() []Entry {
 		{Name: "max.in.flight.requests.per.connection", Type: Int, Default: "5", Importance: "LOW", Valid: "[1,...]", Effect: Mapped,
 			Note: "As given when idempotence is off; an idempotent producer always uses 5.", check: atLeast(1), by: "enable.idempotence"},
 		{Name: "transactional.id", Type: String, Null: true, Importance: "LOW", Valid: "non-empty string", Effect: Mapped,
-			Note: "As Kafka's.", check: nonEmpty, by: "enable.idempotence"},
+			Note: "As Kafka's.", check: nonEmpty(), by: "enable.idempotence"},
 		{Name: "enable.idempotence", Type: Boolean, Default: "true", Importance: "LOW", Effect: Mapped,
 			Note: "As Kafka's, with its rules about acks, retries, requests in flight and transactions.", set: (*build).idempotence},
 		{Name: "transaction.timeout.ms", Type: Int, Default: "60000", Importance: "LOW", Effect: Mapped, Note: "As Kafka's.", set: (*build).transactionTimeout},

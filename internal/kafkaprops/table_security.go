@@ -55,7 +55,7 @@ func saslTable() []Entry {
 			Note: "Timeout for the token endpoint's response; 10 s when not set."},
 		{Name: "sasl.login.refresh.window.factor", Type: Double, Default: "0.8", Importance: "LOW", Valid: "[0.5,...,1.0]",
 			Note:  "Fraction of a token's lifetime after which the next connection fetches a new token.",
-			check: betweenF(0.5, 1, "0.5", "1.0")},
+			check: between(0.5, 1)},
 		{Name: "sasl.oauthbearer.token.endpoint.url", Type: String, Null: true, Importance: "MEDIUM",
 			Note: "Where tokens come from: `https:` or `http:` by client credentials, `file:` read unchanged " +
 				"at each login."},
@@ -75,7 +75,7 @@ func saslTable() []Entry {
 		{Name: "sasl.kerberos.ticket.renew.window.factor", Type: Double, Default: "0.8", Note: kerberos},
 		{Name: "sasl.kerberos.ticket.renew.jitter", Type: Double, Default: "0.05", Note: kerberos},
 		{Name: "sasl.kerberos.min.time.before.relogin", Type: Long, Default: "60000", Note: kerberos},
-		{Name: "sasl.login.refresh.window.jitter", Type: Double, Default: "0.05", Valid: "[0.0,...,0.25]", Note: token, check: betweenF(0, 0.25, "0.0", "0.25")},
+		{Name: "sasl.login.refresh.window.jitter", Type: Double, Default: "0.05", Valid: "[0.0,...,0.25]", Note: token, check: between(0, 0.25)},
 		{Name: "sasl.login.refresh.min.period.seconds", Type: Short, Default: "60", Valid: "[0,...,900]", Note: token, check: between(0, 900)},
 		{Name: "sasl.login.refresh.buffer.seconds", Type: Short, Default: "300", Valid: "[0,...,3600]", Note: token, check: between(0, 3600)},
 		{Name: "sasl.login.retry.backoff.ms", Type: Long, Default: "100",

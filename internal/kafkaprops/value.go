@@ -1,8 +1,8 @@
 package kafkaprops
 
 import (
-	"math"
-	"strconv"
+	"cmp"
+	"errors"
 	"strings"
 
 	"github.com/troupeio/troupe/codec/configdef"
@@ -24,8 +24,15 @@ const (
 	Password Type = "PASSWORD"
 )
 
+var defTypes = map[Type]configdef.Type{Boolean: configdef.Boolean, Int: configdef.Int, Short: configdef.Short,
+	Long: configdef.Long, Double: configdef.Double, String: configdef.String, List: configdef.List,
+	Class: configdef.ClassType, Password: configdef.PasswordType}
+
+// Def returns the type in package configdef.
+func (t Type) Def() configdef.Type { return defTypes[t] }
+
 // hidden stands for the value of a password, as Kafka prints it.
-const hidden = "[hidden]"
+const hidden = configdef.Hidden
 
 // ConfigError is a bad value of one property.
 type ConfigError = configdef.Error
@@ -39,6 +46,8 @@ type value struct {
 	f    float64  // Double
 	b    bool     // Boolean
 	list []string // List
+
+	parsed any // the result of [configdef.ParseType], for validators
 }
 
 // shown is the value as a message may show it.
@@ -75,34 +84,22 @@ func (e Entry) Check(text string) error {
 func (e *Entry) parse(text string) (value, *ConfigError) {
 	v := value{text: strings.TrimSpace(text), set: true}
 	var err error
-	switch e.Type {
-	case Boolean:
-		switch strings.ToLower(v.text) {
-		case "true":
-			v.b = true
-		case "false":
-		default:
-			return v, configdef.InvalidValue(e.Name, v.text, "Expected value to be either true or false")
-		}
-	case Short:
-		v.n, err = strconv.ParseInt(v.text, 10, 16)
-	case Int:
-		v.n, err = strconv.ParseInt(v.text, 10, 32)
-	case Long:
-		v.n, err = strconv.ParseInt(v.text, 10, 64)
-	case Double:
-		v.f, err = strconv.ParseFloat(v.text, 64)
-		if err != nil && math.IsInf(v.f, 0) {
-			err = nil // Java reads what is too large as infinity
-		}
-	case List:
-		v.list = splitList(v.text)
+	if v.parsed, err = configdef.ParseType(e.Name, v.text, e.Type.Def(), nil); err != nil {
+		// v.text lacks Unicode spaces too, which Kafka does not trim. The error must show the text as it was written.
+		_, written := configdef.ParseType(e.Name, text, e.Type.Def(), nil)
+		return v, configError(cmp.Or(written, err))
 	}
-	if err != nil {
-		// Kafka shows numbers as they were written, with their blanks.
-		return v, configdef.InvalidValue(e.Name, text, "Not a number of type "+string(e.Type))
-	}
+	v.n, _ = v.parsed.(int64)
+	v.f, _ = v.parsed.(float64)
+	v.b, _ = v.parsed.(bool)
+	v.list, _ = v.parsed.([]string)
 	return v, nil
+}
+
+// configError returns the error of a configdef function in its concrete type, or nil.
+func configError(err error) *ConfigError {
+	e, _ := errors.AsType[*ConfigError](err)
+	return e
 }
 
 // fallback is the value that holds when the user wrote none.
@@ -118,83 +115,18 @@ func (e *Entry) fallback() value {
 	return v
 }
 
-// splitList splits at commas as Kafka does: blanks around them don't count, and an
-// empty text is an empty list.
-func splitList(text string) []string {
-	if text == "" {
-		return nil
-	}
-	parts := strings.Split(text, ",")
-	for i := range parts {
-		parts[i] = strings.TrimSpace(parts[i])
-	}
-	return parts
-}
-
 // check is one of Kafka's validators.
 type check func(*Entry, value) *ConfigError
 
-func atLeast(low int64) check {
-	return func(e *Entry, v value) *ConfigError {
-		if v.n < low {
-			return configdef.InvalidValue(e.Name, v.text, "Value must be at least "+strconv.FormatInt(low, 10))
-		}
-		return nil
-	}
+func checkWith(validator configdef.Validator) check {
+	return func(e *Entry, v value) *ConfigError { return configError(validator.Validate(e.Name, v.parsed)) }
 }
 
-func between(low, high int64) check {
-	return func(e *Entry, v value) *ConfigError {
-		if err := atLeast(low)(e, v); err != nil {
-			return err
-		}
-		if v.n > high {
-			return configdef.InvalidValue(e.Name, v.text, "Value must be no more than "+strconv.FormatInt(high, 10))
-		}
-		return nil
-	}
-}
-
-func betweenF(low, high float64, lowText, highText string) check {
-	return func(e *Entry, v value) *ConfigError {
-		if v.f < low {
-			return configdef.InvalidValue(e.Name, v.text, "Value must be at least "+lowText)
-		}
-		if v.f > high {
-			return configdef.InvalidValue(e.Name, v.text, "Value must be no more than "+highText)
-		}
-		return nil
-	}
-}
-
-func oneOf(words ...string) check {
-	return func(e *Entry, v value) *ConfigError {
-		for _, w := range words {
-			if v.text == w {
-				return nil
-			}
-		}
-		return configdef.InvalidValue(e.Name, v.text, "String must be one of: "+strings.Join(words, ", "))
-	}
-}
-
-func oneOfAnyCase(words ...string) check {
-	return func(e *Entry, v value) *ConfigError {
-		for _, w := range words {
-			if strings.EqualFold(v.text, w) {
-				return nil
-			}
-		}
-		return configdef.InvalidValue(e.Name, v.text, "String must be one of (case insensitive): "+strings.Join(words, ", "))
-	}
-}
-
-func nonEmpty(e *Entry, v value) *ConfigError {
-	if v.text == "" {
-		return configdef.InvalidValue(e.Name, v.text, "String must be non-empty")
-	}
-	return nil
-}
+func atLeast(low float64) check          { return checkWith(configdef.AtLeast(low)) }
+func between(low, high float64) check    { return checkWith(configdef.Between(low, high)) }
+func oneOf(words ...string) check        { return checkWith(configdef.OneOf(words...)) }
+func oneOfAnyCase(words ...string) check { return checkWith(configdef.OneOfAnyCase(words...)) }
+func nonEmpty() check                    { return checkWith(configdef.NonEmpty()) }
 
 // onlyOf is for Refused properties: words are all that we can honour, compared
 // without case; what is the note that tells the user why.
