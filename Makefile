@@ -19,7 +19,7 @@ export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -tags=$(TAGS) -gcflags=al
 
 # The parts of `make proofs`, the shorter ones first.
 PROOFS := cross examples bench-quick golden-smt golden-debezium golden-converters databases keycloak packages seeds races bounds older-kafka partitions \
-  cdc-faults cdc-takeover cdc-large cdc-kills s3-faults search-faults storms kills pipeline brokers copies once-kills plugin-kills plugins chains iceberg fuzz chaos-cluster chaos
+  cdc-faults cdc-takeover cdc-large cdc-kills s3-faults search-faults upgrade storms kills pipeline brokers copies once-kills plugin-kills plugins chains iceberg fuzz chaos-cluster chaos
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 
 .PHONY: build run kafka-jars dist dist-deb test test-integration test-race proofs list-proofs $(PROOFS) servers mongodb elasticsearch \
@@ -63,7 +63,7 @@ list-proofs:
 
 # The targets that need servers install them first.
 test-integration seeds races bounds partitions storms kills copies once-kills plugin-kills plugins chains iceberg chaos \
-  databases keycloak pictures pipeline brokers older-kafka cdc-faults cdc-takeover cdc-large cdc-kills s3-faults search-faults: servers
+  databases keycloak pictures pipeline brokers older-kafka cdc-faults cdc-takeover cdc-large cdc-kills s3-faults search-faults upgrade: servers
 seeds bounds plugins: mongodb
 seeds bounds search-faults: elasticsearch
 
@@ -177,6 +177,10 @@ cdc-kills: build
 # The search sinks meet KILLS kills, outages, bad records and 1,000 indices. ONLY=elasticsearch selects a server.
 search-faults: build
 	TROUPE_SEARCH_KILLS=$${KILLS:-20} $(PROOF) -v -run '/($(ONLY))' ./cmd/e2e/search
+
+# The released build is killed in snapshots and uploads, and this one continues. ONLY=exactly-once selects a mode.
+upgrade: build
+	$(PROOF) -v -run '^TestUpgrade$$/($(ONLY))' ./cmd/e2e/proofs
 
 # The deb is installed, run under systemd, upgraded and removed in a container, and the images run. Needs root.
 packages: build
