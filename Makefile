@@ -153,7 +153,7 @@ cdc-faults: build
 cdc-takeover: build
 	$(PROOF) -v -run '^Test(Takeover|ResumeFromEveryOffset)$$/($(ONLY))' ./cmd/e2e/cdc
 
-# One transaction of 5 million rows in 100 MB of memory, and one row of 100 MB.
+# One transaction of 5 million rows in 120 MB of memory, and one row of 100 MB.
 cdc-large: build
 	TROUPE_CDC_ROWS=$${ROWS:-5000000} $(PROOF) -v -run '^TestLarge$$/($(ONLY))' ./cmd/e2e/cdc
 	$(PROOF) -v -run '^TestFilePastFourGigabytes$$' ./connectors/mysqlcdc

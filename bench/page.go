@@ -51,6 +51,7 @@ func method() string {
 * **Bare client:** franz-go in a process of its own, with its defaults but without compression. It shows the ceiling.
 * **Work:** %[3]d lines of %[4]d bytes, or an eighth as many of 1 KB. There are %[5]d repetitions, in which these three arms alternate. A run's command may change both (%[1]s-n%[1]s, %[1]s-reps%[1]s).
 * **Time and CPU** count from the POST of the connector to the last record at the destination, whose content is then checked. CPU is the user and system time of the worker's process. Peak memory is VmHWM; 1 MB is 10^6 bytes.
+* **Older memory figures:** builds up to commit 395cf643 unmapped the program's pages after the start. Their figures are 20 to 40 MB too low.
 * **Figures** are medians, with the range in parentheses. A ratio compares the arms within each repetition. If the arms are from two runs, it compares their medians, and is omitted if the machines or the work differ.
 * **Targets:** Troupe aims to be no worse than Kafka Connect, and the tables state further targets. "≥ 2 × Kafka Connect" means at least twice as good, so half the CPU or memory. **LOST** marks a figure worse than Kafka Connect's, and **missed** a missed target. "none" means that the arm has no such figure, or failed.
 `, "`", strings.Join(kafkatest.ConnectJVM(), " "), defaultLines, lineLength, defaultReps)

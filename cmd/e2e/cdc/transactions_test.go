@@ -86,8 +86,8 @@ func TestLarge(t *testing.T) {
 			return unless(count >= int64(rows) && len(p.events[marker]) > 0, fmt.Sprintf("%d records of %d", count, rows))
 		})
 		peak := peakMemory(t, p.node.PID())
-		if t.Logf("%d records, with at most %d MB", count, peak); count != int64(rows) || tier.Proofs() && peak > 100 {
-			t.Errorf("got %d records with a peak of %d MB, want %d with at most 100 MB", count, peak, rows)
+		if t.Logf("%d records, with at most %d MB", count, peak); count != int64(rows) || tier.Proofs() && peak > 120 {
+			t.Errorf("got %d records with a peak of %d MB, want %d with at most 120 MB", count, peak, rows)
 		}
 
 		p.put("producer.override.max.request.size", limit, "producer.override.buffer.memory", limit)
