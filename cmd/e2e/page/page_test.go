@@ -94,6 +94,7 @@ func TestPage(t *testing.T) {
 		{"new and delete", s.names, "status of 40[49]"},
 		{"secrets", masksLikeTheServer, "^$"},
 		{"charts", s.charts, "^$"},
+		{"discard", s.discard, "^$"},
 		{"nodes", s.drain, "status of 404"},
 		{"deaths", s.deaths, ""},
 	} {

@@ -185,11 +185,39 @@ func (s pageStory) letters(t *testing.T, b *browsertest.Browser) {
 	b.Click("Overview")
 	b.See("main", `Skipped\s+0.*Tasks.*0\s+RUNNING`) // the task of the new configuration
 	b.Click("Dead letters")
+	b.Click("orders-0@3")
+	if q := b.Confirm("Discard selected", false); !strings.Contains(q, "orders-0@3 will never be replayed") {
+		t.Errorf("it asks %q", q)
+	}
 	b.Click("Replay all")
 	b.See("output", "2 replayed: 2 written")
 	b.See("main", "No dead-letter records await replay")
 	b.See("h1 + .state", "RUNNING")
 	harness.WaitFile(t, s.file("archive.txt"), []string{"1", "3", "order 4", "order 2"})
+}
+
+// discard gives up two records that no configuration can read.
+func (s pageStory) discard(t *testing.T, b *browsertest.Browser) {
+	harness.CreateTopic(t, s.Addr, "scans", 1)
+	harness.ProduceLines(t, s.Addr, "scans", "torn", "smudged")
+	s.Nodes[0].Put("scanner", harness.FileSink("scanner", "scans.txt", "scans", "value.converter", harness.JSONConverter,
+		"errors.tolerance", "all", "errors.deadletterqueue.topic.name", "scans-dead",
+		"errors.deadletterqueue.topic.replication.factor", "1"))
+	b.Open(s.Nodes[0].URL + "/ui/#/c/scanner/letters")
+	b.See("table", `scans-0@1.*scans-0@0`)
+	b.Click("scans-0@1")
+	inspect(t, b, "")
+	b.Confirm("Discard selected", true)
+	b.See("output", "1 discarded")
+	b.Until(`!document.querySelector('table').innerText.includes('scans-0@1')`)
+	b.See("table", `scans-0@0`)
+	b.Confirm("Discard all", true)
+	b.See("main", "No dead-letter records await replay")
+	b.See("h1 + .state", "RUNNING")
+	b.Click("Account")
+	b.See("main", `Discarded\s+2`)
+	b.Open(s.Nodes[0].URL + "/ui/#/")
+	s.Nodes[0].Request(204, "DELETE", harness.ConnectorPath("scanner"), nil)
 }
 
 func (s pageStory) offsets(t *testing.T, b *browsertest.Browser) {
