@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/troupeio/troupe/internal/finding"
 )
@@ -28,4 +30,13 @@ type DismissRequest struct {
 	Always bool `json:"always,omitempty"`
 	// Undo removes the dismissals with these IDs instead.
 	Undo bool `json:"undo,omitempty"`
+}
+
+// WarningOf returns a finding in the form that clients of the member warnings know.
+func WarningOf(e finding.Entry) Warning {
+	w := Warning{Message: finding.Line(e.Finding), Finding: e.ID}
+	if settings := slices.Concat(slices.Sorted(maps.Keys(e.Cure.Settings)), e.Cure.Edit); len(settings) > 0 {
+		w.Setting = settings[0]
+	}
+	return w
 }

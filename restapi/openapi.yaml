@@ -2484,7 +2484,7 @@ components:
           description: Null for the connector itself.
         what:
           type: string
-          description: A state in capitals, or created, changed, deleted, paused, resumed, stopped, moved.
+          description: A state in capitals, or created, changed, deleted, paused, resumed, stopped, moved, loss, cleared, dismissed, undismissed.
         text:
           type: string
           description: Why, or which settings were changed.

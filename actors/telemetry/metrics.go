@@ -22,6 +22,7 @@ import (
 	"github.com/troupeio/troupe/actors/worker"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -69,6 +70,7 @@ type Health struct {
 	DeadLetters              *int64          // records that await replay; nil: unknown, or it has no queue
 	Discarded                int64           // dead-letter records; known if DeadLetters is
 	Capture                  *capture.Report // nil: not a change data capture connector, or unknown
+	Findings                 []finding.Entry
 }
 
 // healthTimeout bounds the diagnosis within a scrape.

@@ -391,6 +391,7 @@ func table() []metric {
 				return []point{{value: float64(v.health.Discarded)}}
 			}},
 	)
+	add("", ofDiagnosis, findingsMetric())
 	add("", ofDiagnosis, captureMetrics()...)
 	add("", ofConnector, ownTotal("troupe_connector_restarts_total", "Restarts of the connector instance by its supervisor.", func(v *view) float64 { return float64(v.conn.Restarts.Load()) }))
 	add("", ofTask,

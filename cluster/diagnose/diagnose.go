@@ -72,7 +72,7 @@ func Explain(f Facts) cluster.Explanation {
 		Cause: advice.None, Reasons: f.reasons(findings), Findings: findings, Dismissals: f.Dismissals,
 		Warnings: []cluster.Warning{}, Silent: append([]string{}, f.Cluster.Silent...)}
 	for _, e := range findings {
-		out.Warnings = append(out.Warnings, warningOf(e))
+		out.Warnings = append(out.Warnings, cluster.WarningOf(e))
 	}
 	if d := f.DeadLetters; d != nil {
 		out.DeadLetters, out.DeadLettersCapped, out.DeadLettersDiscarded = new(d.Count), d.Capped, d.Discarded

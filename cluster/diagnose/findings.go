@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/troupeio/troupe/cluster"
@@ -37,13 +36,4 @@ func incomplete(findings []finding.Entry) *cluster.Reason {
 	r.Cures = append(r.Cures, advice.Cure{Action: advice.ActionDismiss, Finding: first.ID,
 		Text: "Once the data is repaired, or if it is not needed, dismiss the finding."})
 	return r
-}
-
-// warningOf returns a finding in the form that clients of the member warnings know.
-func warningOf(e finding.Entry) cluster.Warning {
-	w := cluster.Warning{Message: finding.Line(e.Finding), Finding: e.ID}
-	if settings := slices.Concat(slices.Sorted(maps.Keys(e.Cure.Settings)), e.Cure.Edit); len(settings) > 0 {
-		w.Setting = settings[0]
-	}
-	return w
 }

@@ -64,7 +64,8 @@ func healthOf(ctx context.Context, w cluster.Watcher) []telemetry.Health {
 	out := make([]telemetry.Health, 0, len(all))
 	for name, e := range all {
 		out = append(out, telemetry.Health{Connector: name, Health: e.Health, Cause: string(e.Cause),
-			Healthy: e.Healthy, DeadLetters: e.DeadLetters, Discarded: e.DeadLettersDiscarded, Capture: e.Capture})
+			Healthy: e.Healthy, DeadLetters: e.DeadLetters, Discarded: e.DeadLettersDiscarded, Capture: e.Capture,
+			Findings: e.Findings})
 	}
 	return out
 }

@@ -48,6 +48,11 @@ func (p *Catalog) Review(ctx context.Context, config map[string]*string) cluster
 			out.Warnings = append(out.Warnings, w)
 		}
 	}
+	if len(out.Errors) == 0 {
+		for _, risk := range p.Risks(given, resolved) {
+			out.Warnings = append(out.Warnings, cluster.WarningOf(risk))
+		}
+	}
 	return out
 }
 

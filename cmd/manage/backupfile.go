@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/internal/redact"
 	"github.com/troupeio/troupe/restapi"
 )
@@ -32,6 +33,8 @@ type savedConnector struct {
 	State   string            `json:"state"` // RUNNING, PAUSED or STOPPED
 	Config  map[string]string `json:"config"`
 	Offsets []restapi.Offset  `json:"offsets"` // never nil: a connector without the member would start from scratch
+	// Findings is nil if the connector has none. Earlier releases ignore the member.
+	Findings *cluster.Findings `json:"findings,omitempty"`
 }
 
 // parseBackup checks the whole file, so that import changes nothing for a damaged one.

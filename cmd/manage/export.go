@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -21,7 +22,7 @@ import (
 func exportCommand() *command {
 	var file string
 	return &command{name: "export", args: "[NAME ...]", most: -1, complete: connectorNames,
-		help: "save the configurations, states and offsets of connectors",
+		help: "save the configurations, states, offsets and findings of connectors",
 		flags: func(fs *pflag.FlagSet, _ *call) {
 			fs.StringVar(&file, "file", "", "write to `FILE`, readable only by you, instead of standard output")
 		},
@@ -41,6 +42,10 @@ func export(ctx context.Context, c *call, file string) error {
 	if err != nil {
 		return err
 	}
+	diagnosed, err := c.all(ctx, "health")
+	if err != nil && !isStatus(err, http.StatusNotFound) {
+		return err
+	}
 	b := backup{Format: backupFormat, At: c.Now().UTC().Truncate(time.Second), KafkaID: server.Cluster,
 		Connectors: []savedConnector{}}
 	active, withSecrets := 0, 0
@@ -49,7 +54,7 @@ func export(ctx context.Context, c *call, file string) error {
 		if err != nil {
 			return wrong("%s: %v. Nothing was exported", name, err)
 		}
-		if k.State == running {
+		if k.Findings = savedFindings(diagnosed[name]); k.State == running {
 			active++
 		}
 		if len(redact.Secrets(k.Config, nil)) > 0 {

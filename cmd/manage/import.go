@@ -128,7 +128,10 @@ func (im *importer) prepare(ctx context.Context, k *savedConnector) (outcome str
 	if ok, err := im.createStopped(ctx, k); err != nil || !ok {
 		return "", err
 	}
-	if outcome, err = im.placeOffsets(ctx, k); err != nil {
+	if err = im.restoreFindings(ctx, k); err == nil { // first, because the offsets pass the losses
+		outcome, err = im.placeOffsets(ctx, k)
+	}
+	if err != nil {
 		return "", fmt.Errorf("stays STOPPED: %w", err)
 	}
 	return outcome, nil

@@ -36,7 +36,7 @@ func connectorTable(ctx context.Context, c *call) (*table, error) {
 	for _, name := range names {
 		k, e := all[name], all[name].diagnosis()
 		values[name] = printedConnector(k)
-		behind, why := "-", ""
+		behind, why := "-", c.fit(riskSummary(e), 80)
 		if k.Metrics.LagRecords != nil {
 			behind = fmt.Sprint(*k.Metrics.LagRecords)
 		}

@@ -61,6 +61,9 @@ func printedConnector(k *connector) object {
 	}
 	if e := k.Health; e != nil {
 		out["health"] = object{"health": e.Health, "healthy": e.Healthy, "cause": e.Cause, "summary": e.Summary}
+		if len(e.Findings) > 0 {
+			out["findings"] = countFindings(e)
+		}
 	}
 	return out
 }

@@ -29,6 +29,7 @@ type overview struct {
 	Tasks      int                  `json:"tasks"`
 	Waiting    int                  `json:"waiting_tasks"`
 	Unhealthy  []problem            `json:"unhealthy"`
+	AtRisk     []problem            `json:"at_risk,omitempty"` // the healthy connectors that have risks
 	Links      []cluster.BrokenLink `json:"unreachable_nodes"`
 }
 
@@ -38,7 +39,7 @@ type failure struct {
 	Why  string `json:"why"`
 }
 
-// problem is the diagnosis of an unhealthy connector.
+// problem is the diagnosis of a connector that is unhealthy or has risks.
 type problem struct {
 	Name    string       `json:"name"`
 	Health  string       `json:"health"`
@@ -81,6 +82,8 @@ func summarize(v *restapi.ClusterView, all map[string]*connector) *overview {
 	for _, name := range names {
 		if e := all[name].diagnosis(); !e.Healthy {
 			o.Unhealthy = append(o.Unhealthy, problem{name, e.Health, e.Cause, e.Summary, cmp.Or(labels[name], name)})
+		} else if risks := riskSummary(e); risks != "" {
+			o.AtRisk = append(o.AtRisk, problem{name, e.Health, e.Cause, risks, name})
 		}
 	}
 	return o
@@ -134,7 +137,7 @@ func (o *overview) print(c *call, v *restapi.ClusterView) {
 	fmt.Fprintln(c.Out, strings.ToUpper(line[:1])+line[1:]+".")
 	printClusterProblems(c, v)
 	t := &table{}
-	for _, p := range o.Unhealthy {
+	for _, p := range slices.Concat(o.Unhealthy, o.AtRisk) {
 		t.add("  "+p.label, p.Health, c.fit(p.Summary, 160))
 	}
 	t.write(c)

@@ -61,13 +61,18 @@ func printExplanation(c *call, e *cluster.Explanation) {
 	}
 	fmt.Fprintln(c.Out, c.filter.line(strings.TrimSpace(line)))
 	for i := range e.Reasons {
-		printReason(c, e.Name, &e.Reasons[i])
+		if r := &e.Reasons[i]; r.Health != cluster.HealthIncomplete { // that reason repeats the first loss
+			printReason(c, e.Name, r)
+		}
 	}
+	printFindings(c, e)
 	for _, note := range e.Notes {
 		fmt.Fprintf(c.Out, "  %s\n", c.filter.line(note))
 	}
 	for _, w := range e.Warnings {
-		fmt.Fprintf(c.Out, "  Warning: %s\n", c.filter.line(w.Message))
+		if w.Finding == "" {
+			fmt.Fprintf(c.Out, "  Warning: %s\n", c.filter.line(w.Message))
+		}
 	}
 	if len(e.Silent) > 0 {
 		fmt.Fprintf(c.Out, "  These nodes did not report their tasks: %s\n", strings.Join(e.Silent, ", "))
@@ -144,16 +149,32 @@ func cureCommand(name string, cure advice.Cure) string {
 		verb, flags = "dlq", []string{"--replay"}
 	case advice.ActionDiscard:
 		verb, args, flags = "dlq", cure.Letters, []string{"--discard"}
+	case advice.ActionDismiss:
+		args = []string{cure.Finding}
+	case advice.ActionSnapshot:
+		verb = "snapshot start"
+		for _, table := range cure.Tables {
+			args = append(args, regexp.QuoteMeta(table))
+		}
+	case advice.ActionResetOffsets:
+		return commandLine("stop", name, nil, nil) + " && " + commandLine("offsets reset", name, nil, nil) + " && " +
+			commandLine("resume", name, nil, nil)
 	case advice.ActionNodes:
 		return "troupe nodes"
 	case advice.ActionRestart, advice.ActionResume, advice.ActionTap, advice.ActionLogs:
 	default:
 		return ""
 	}
+	return commandLine(verb, name, args, flags)
+}
+
+// commandLine returns a command about one connector, quoted for a shell.
+func commandLine(verb, name string, args, flags []string) string {
+	command := strings.Fields("troupe " + verb)
 	args = append([]string{name}, args...)
-	words := slices.Concat([]string{"troupe", verb}, args, flags)
+	words := slices.Concat(command, args, flags)
 	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
-		words = slices.Concat([]string{"troupe", verb}, flags, []string{"--"}, args)
+		words = slices.Concat(command, flags, []string{"--"}, args)
 	}
 	for i, word := range words {
 		words[i] = shellQuote(word)

@@ -6,6 +6,9 @@ groups:
     expr: min by (connector) (troupe_connector_healthy) == 0
     for: 5m
     annotations: {summary: "{{ $labels.connector }} is unhealthy; troupe why {{ $labels.connector }} shows the cause and the cure"}
+  - alert: ConnectorIncomplete
+    expr: max by (connector, code) (troupe_connector_findings{kind="loss"}) > 0
+    annotations: {summary: "{{ $labels.connector }} has lost or changed data ({{ $labels.code }}); troupe why {{ $labels.connector }} shows the cure"}
   - alert: ConnectTaskFailed
     expr: sum by (connector) (kafka_connect_worker_connector_failed_task_count) > 0
     annotations: {summary: "Tasks of {{ $labels.connector }} have failed; troupe why {{ $labels.connector }} tells the cause"}

@@ -56,7 +56,8 @@ func (s *securedCluster) routeSteps(name string) []routeStep {
 		{"operator", "GET " + c + "/tap", 200, nil},
 		{"operator", "GET " + c + "/dlq", 200, nil},
 		{"operator", "POST " + c + "/dlq/replay", 200, map[string]bool{"all": true}},
-		{"operator", "POST " + c + "/dlq/discard", 400, map[string]bool{"all": true}},            // without the end of a listing
+		{"operator", "POST " + c + "/dlq/discard", 400, map[string]bool{"all": true}}, // without the end of a listing
+		{"operator", "POST " + c + "/findings/dismiss", 404, map[string][]string{"ids": {"none"}}},
 		{"operator", "POST " + c + "/signals", 400, map[string]string{"type": "pause-snapshot"}}, // it is a sink
 		{"operator", "POST " + c + "/tasks/{task}/restart", 204, nil},
 		{"operator", "POST " + c + "/restart", 204, nil},
@@ -65,6 +66,7 @@ func (s *securedCluster) routeSteps(name string) []routeStep {
 		{"operator", "PUT " + c + "/stop", 204, nil},
 		{"editor", "PATCH " + c + "/offsets", 200, offsets},
 		{"editor", "DELETE " + c + "/offsets", 200, nil},
+		{"editor", "POST " + c + "/findings", 200, map[string][]string{"findings": {}}},
 		{"editor", "PUT " + c + "/topics/reset", 202, nil},
 		{"viewer", "GET /ui", 302, nil},
 		{"viewer", "GET /password-login", 302, nil},

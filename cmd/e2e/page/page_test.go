@@ -95,6 +95,7 @@ func TestPage(t *testing.T) {
 		{"secrets", masksLikeTheServer, "^$"},
 		{"charts", s.charts, "^$"},
 		{"discard", s.discard, "^$"},
+		{"findings", s.findings, "^$"},
 		{"nodes", s.drain, "status of 404"},
 		{"deaths", s.deaths, ""},
 	} {

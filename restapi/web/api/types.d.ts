@@ -44,6 +44,7 @@ export interface Cure {
   settings?: Config;
   unset?: string[];
   edit?: string[];
+  tables?: string[];
 }
 
 export interface Reason {
@@ -57,9 +58,30 @@ export interface Reason {
   cures: Cure[] | null;
 }
 
-export interface Finding {
+export interface Warning {
   setting: string;
   message: string;
+  /** The ID of the finding that the warning repeats. */
+  finding?: string;
+}
+
+export interface Finding {
+  id: string;
+  kind: "loss" | "risk";
+  code: string;
+  subject: string;
+  message: string;
+  count: number;
+  offsets?: { first: number; last: number };
+  cure: Cure;
+  last: string;
+}
+
+export interface Dismissal {
+  id: string;
+  code: string;
+  subject?: string;
+  user?: string;
 }
 
 export interface Snapshot {
@@ -85,7 +107,9 @@ export interface Diagnosis {
   healthy: boolean;
   summary: string;
   reasons: Reason[];
-  warnings: Finding[] | null;
+  warnings: Warning[] | null;
+  findings?: Finding[];
+  dismissals?: Dismissal[];
   notes?: string[];
   capture?: Capture;
   dead_letters: number | null;
@@ -335,8 +359,8 @@ export interface Validation {
 }
 
 export interface ConfigCheck {
-  errors: Finding[];
-  warnings: Finding[];
+  errors: Warning[];
+  warnings: Warning[];
 }
 
 declare global {

@@ -5,7 +5,7 @@ import { html } from "./html.js";
 /** @typedef {"bad" | "warn" | "good" | "info" | "idle"} Tone */
 
 /**
- * The health of connectors, worst first, with the states of tasks and nodes.
+ * The health of connectors, worst first, with the states of tasks and nodes, and the kinds of findings.
  * @type {Map<string, Tone>}
  */
 const tones = new Map([
@@ -16,6 +16,7 @@ const tones = new Map([
   ["WAITING", "warn"],
   ["UNKNOWN", "warn"],
   ["SILENT", "warn"],
+  ["INCOMPLETE", "bad"],
   ["SKIPPING", "warn"],
   ["FILTERING", "warn"],
   ["STOPPED", "idle"],
@@ -24,6 +25,8 @@ const tones = new Map([
   ["DRAINING", "info"],
   ["THROTTLED", "info"],
   ["RUNNING", "good"],
+  ["LOSS", "bad"],
+  ["RISK", "warn"],
 ]);
 
 const ranks = new Map([...tones.keys()].map((health, rank) => [health, rank]));

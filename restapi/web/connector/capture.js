@@ -27,6 +27,16 @@ async function sendSignal(name, type, data) {
   return { text: message, tone: "good" };
 }
 
+/**
+ * Starts an incremental snapshot of the tables with exactly these names.
+ * @param {string} name
+ * @param {string[]} tables
+ */
+export function snapshotTables(name, tables) {
+  const patterns = tables.map((table) => table.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&"));
+  return sendSignal(name, "execute-snapshot", { type: "incremental", "data-collections": patterns });
+}
+
 /** @param {string} name */
 async function stopSnapshot(name) {
   const confirmed = await ask({

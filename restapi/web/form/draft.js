@@ -1,5 +1,5 @@
 // The configuration that the user is editing.
-/** @import { Config, Finding } from "../api/types.js" */
+/** @import { Config, Warning } from "../api/types.js" */
 import { changesBetween } from "../common/changes.js";
 import { lookUp } from "../common/collections.js";
 import { masked } from "../common/secrets.js";
@@ -42,7 +42,7 @@ export function useDraft(stored, initial) {
     return updated;
   };
 
-  /** @type {(findings: Finding[] | undefined, key: string) => string[]} */
+  /** @type {(findings: Warning[] | undefined, key: string) => string[]} */
   const messagesOf = (findings = [], key) => {
     // A finding about an earlier value is out of date.
     if (review && lookUp(review.config, key) !== lookUp(config, key)) return [];

@@ -1,5 +1,5 @@
 // The server's review of a configuration: the plugin's settings, errors and warnings.
-/** @import { Config, ConfigCheck, Finding, SettingDefinition, SettingValue, Validation } from "../api/types.js" */
+/** @import { Config, ConfigCheck, SettingDefinition, SettingValue, Validation, Warning } from "../api/types.js" */
 import { messageOf, pathSegment, request } from "../api/rest.js";
 import { useCallback, useRef, useState } from "../vendor/hooks.js";
 
@@ -9,8 +9,8 @@ import { useCallback, useRef, useState } from "../vendor/hooks.js";
  * @typedef {object} Review
  * @property {Config} config The configuration that was reviewed.
  * @property {Map<string, Setting>} settings
- * @property {Finding[]} errors
- * @property {Finding[]} warnings
+ * @property {Warning[]} errors
+ * @property {Warning[]} warnings
  * @property {string} [failure] Why the review is incomplete.
  */
 
