@@ -21,14 +21,15 @@ type Charts interface {
 // Series is the last hour of a connector. Value i covers Step seconds from Start + i*Step, in Unix seconds. A nil
 // value is unknown.
 type Series struct {
-	Name   string     `json:"name"`
-	Start  int64      `json:"start"`
-	Step   int64      `json:"step"`
-	Rates  []*float64 `json:"records_per_second"`
-	Lags   []*int64   `json:"lag_records"`
-	Errors []*int64   `json:"errors"`
-	Marks  []Mark     `json:"marks"` // oldest first
-	Silent []string   `json:"silent_nodes"`
+	Name    string     `json:"name"`
+	Start   int64      `json:"start"`
+	Step    int64      `json:"step"`
+	Rates   []*float64 `json:"records_per_second"`
+	Written []*float64 `json:"written_per_second"`
+	Lags    []*int64   `json:"lag_records"`
+	Errors  []*int64   `json:"errors"`
+	Marks   []Mark     `json:"marks"` // oldest first
+	Silent  []string   `json:"silent_nodes"`
 }
 
 // Mark is an event on the time axis of a [Series]. It holds no trace and no value of a setting.
@@ -51,7 +52,8 @@ type Sparklines struct {
 
 // Sparkline is the throughput of one connector.
 type Sparkline struct {
-	Rates []*float64 `json:"records_per_second"`
+	Rates   []*float64 `json:"records_per_second"`
+	Written []*float64 `json:"written_per_second"`
 }
 
 // Flow is the graph of connectors and topics, sorted by name. A nil rate or lag is unknown.

@@ -48,6 +48,9 @@ type TaskReport struct {
 	DeadLetterFailures int64    `json:"dead_letter_failures,omitempty"`
 	NoProgress         bool     `json:"no_progress,omitempty"` // see [stats.Metrics.NoProgress]
 
+	// Written counts the records that the destination has accepted. It is nil in the report of an earlier release.
+	Written *int64 `json:"written,omitempty"`
+
 	Partitions    int      `json:"partitions,omitempty"`  // assigned to a sink task
 	LagRecords    *int64   `json:"lag_records"`           // of a sink; nil: it isn't known
 	LagSeconds    *float64 `json:"lag_seconds"`           // age of the oldest record that is not put

@@ -2247,12 +2247,13 @@ components:
         type: [number, 'null']
     Series:
       type: object
-      required: [name, start, step, records_per_second, lag_records, errors, marks, silent_nodes]
+      required: [name, start, step, records_per_second, written_per_second, lag_records, errors, marks, silent_nodes]
       properties:
         name: {type: string}
         start: {type: integer, description: Unix time in seconds.}
         step: {type: integer, description: Seconds.}
         records_per_second: {$ref: '#/components/schemas/SeriesValues'}
+        written_per_second: {$ref: '#/components/schemas/SeriesValues'}
         lag_records: {$ref: '#/components/schemas/SeriesValues'}
         errors: {$ref: '#/components/schemas/SeriesValues'}
         marks:
@@ -2279,8 +2280,9 @@ components:
           type: object
           additionalProperties:
             type: object
-            required: [records_per_second]
+            required: [records_per_second, written_per_second]
             properties:
+              written_per_second: {$ref: '#/components/schemas/SeriesValues'}
               records_per_second: {$ref: '#/components/schemas/SeriesValues'}
         silent_nodes: {type: array, items: {type: string}}
     SeriesDeltas:
@@ -2896,6 +2898,9 @@ components:
         records:
           type: integer
           description: Written to Kafka or put since the task came to its node.
+        written:
+          type: [integer, 'null']
+          description: Accepted by the destination since the task came to its node. Null while a node of an earlier release runs a task.
         read:
           type: integer
           description: Polled or consumed. Tasks on nodes of earlier releases are missing from it.
@@ -2916,7 +2921,7 @@ components:
           type:
           - integer
           - 'null'
-          description: Of a sink, records that are not put.
+          description: Of a sink, records that are not put. While it waits for its destination, also those that it buffers.
         lag_seconds:
           type:
           - number
@@ -2988,6 +2993,9 @@ components:
           description: The present waits, the most specific first, each with text, since and advice.
           items:
             type: object
+        written:
+          type: integer
+          description: Accepted by the destination. Absent for a node of an earlier release.
         read:
           type: integer
           description: Polled or consumed. Absent for a node of an earlier release.

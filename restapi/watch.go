@@ -21,6 +21,7 @@ type watchAPI struct {
 type ConnectorMetrics struct {
 	Rate          float64              `json:"records_per_second"`
 	Records       int64                `json:"records"`
+	Written       *int64               `json:"written"` // nil while a node of an earlier release runs a task
 	Read          int64                `json:"read"`
 	Filtered      int64                `json:"filtered"`
 	InFlight      int64                `json:"in_flight"`
@@ -36,13 +37,18 @@ type ConnectorMetrics struct {
 }
 
 func metricsOf(reports []cluster.TaskReport, silent []string) ConnectorMetrics {
-	b := ConnectorMetrics{Tasks: []cluster.TaskReport{}, Silent: silent}
+	b := ConnectorMetrics{Written: new(int64(0)), Tasks: []cluster.TaskReport{}, Silent: silent}
 	if len(silent) == 0 { // a silent node may run one of the tasks
 		b.LagRecords, b.LagSeconds = cluster.TotalLag(reports)
 	}
 	for _, t := range reports {
 		b.Rate += t.Rate
 		b.Records += t.Records
+		if t.Written == nil {
+			b.Written = nil
+		} else if b.Written != nil {
+			*b.Written += *t.Written
+		}
 		if t.Read != nil {
 			b.Read += *t.Read
 		}

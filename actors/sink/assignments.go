@@ -16,6 +16,8 @@ import (
 type assignments struct {
 	common  *task.Common
 	seeking atomic.Bool // some partition has a seek for the consume loop
+	// pluginCounts and putCounts report that written records are not counted by safe offsets; see written.go.
+	pluginCounts, putCounts atomic.Bool
 
 	mu          sync.Mutex
 	partitions  map[connectors.TopicPartition]*assignedPartition

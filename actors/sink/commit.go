@@ -79,7 +79,7 @@ func (r *putLoop) commit(parts []connectors.TopicPartition, wait bool) {
 		if !p.tally.known {
 			continue // the commit would overwrite an account that the client is about to read
 		}
-		sums[tp] = s.balanceAt(tp, p.tally, off)
+		sums[tp] = s.safeAt(tp, p.tally, off)
 		if offsets[tp.Topic] == nil {
 			offsets[tp.Topic] = make(map[int32]kgo.EpochOffset)
 		}

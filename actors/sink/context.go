@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -200,6 +201,9 @@ type errantReporter struct{ r *putLoop }
 type errantState struct {
 	convert sync.Mutex // serializes the use of Parts.Errant
 
+	// reported counts the reports since the current or last Put began.
+	reported atomic.Int64
+
 	mu    sync.Mutex
 	batch *pipeline.Batch // being put
 	found int             // the index in a batch at which the last search ended
@@ -223,6 +227,7 @@ func (e errantReporter) report(ctx context.Context, r pipeline.Report) error {
 	parts, raw := e.r.parts.Load(), r.Raw
 	r.Stage, r.Class = pipeline.TaskPut, parts.TaskClass
 	_, fatal := parts.Errors.Handle(ctx, r, nil)
+	e.r.errant.reported.Add(1)
 	e.r.errant.mu.Lock()
 	if e.r.errant.fatal == nil {
 		e.r.errant.fatal = fatal

@@ -32,6 +32,7 @@ func (r *monitor) checkWaits() bool {
 		return false
 	}
 	r.run.Progress().Check("the sink, which waits to put them again")
+	r.Metrics.Lag.SetBlocked(r.run.Waits().Destination())
 	parts := r.parts.Load()
 	if parts == nil {
 		return false

@@ -191,6 +191,7 @@ func (r *member) identify(parts []connectors.TopicPartition) ([]connectors.OpenP
 // the consumer group's are never ahead of those.
 func (r *putLoop) preCommit(want map[connectors.TopicPartition]int64) (map[connectors.TopicPartition]int64, error) {
 	safe, err := r.askTask(want)
+	defer func() { r.showFlush(err) }()
 	k := r.parts.Load().keeper()
 	if err != nil || k == nil || len(safe) == 0 {
 		return safe, err
@@ -206,6 +207,15 @@ func (r *putLoop) preCommit(want map[connectors.TopicPartition]int64) (map[conne
 	seldom.Log(r.Log, slog.LevelWarn, "offsets are not committed, because the sink could not keep them", "err", err)
 	r.rewind() // it may have found that its target has lost records
 	return nil, nil
+}
+
+// showFlush reports a wait from a failed flush until the next successful one: no record becomes safe meanwhile.
+func (r *putLoop) showFlush(err error) {
+	if err == nil || r.run.ReadContext().Err() != nil || errors.Is(err, connectors.ErrTakenOver) {
+		r.run.Waits().Set(task.WaitFlush, "")
+		return
+	}
+	r.run.Waits().SetRetry(task.WaitFlush, "the flush", "", err)
 }
 
 // lettersFirst makes sure that the dead letter queue has what was reported before records are

@@ -256,7 +256,7 @@ func (c *planCommit) prepare() (map[string]map[int32]kgo.EpochOffset, map[connec
 		if putting := p.delivered.putting; putting > 0 {
 			p.tally.putUpTo(min(plan.Offset, putting))
 		}
-		if plan.sum = s.balanceAt(tp, p.tally, plan.Offset); plan.noAccount {
+		if plan.sum = s.safeAt(tp, p.tally, plan.Offset); plan.noAccount {
 			plan.sum = balance{}
 		}
 		if offsets[tp.Topic] == nil {

@@ -136,7 +136,7 @@ func (r *putLoop) remember(parts []connectors.TopicPartition) {
 		if safe == cur.Offset {
 			at = cur
 		}
-		l := position{position: at, member: s.member, sent: p.sent, sum: s.balanceAt(tp, p.tally, safe)}
+		l := position{position: at, member: s.member, sent: p.sent, sum: s.safeAt(tp, p.tally, safe)}
 		for _, about := range letters[tp] {
 			if about.Offset() < safe {
 				l.letters = append(l.letters, about)

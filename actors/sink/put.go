@@ -77,6 +77,10 @@ func (r *putLoop) close(parts []connectors.TopicPartition) {
 			delete(r.open, tp)
 		}
 	}
+	if len(r.open) == 0 { // no further call would end these waits
+		r.run.Waits().Set(task.WaitRetry, "")
+		r.run.Waits().Set(task.WaitFlush, "")
+	}
 }
 
 func (r *putLoop) setBatch(b *pipeline.Batch) {
@@ -216,7 +220,12 @@ func (r *putLoop) putNothing() error {
 	if said := r.takeReported(); said != nil {
 		err = said
 	}
-	if err != nil && !retriablePut(err) {
+	switch {
+	case err == nil:
+		r.run.Waits().Set(task.WaitRetry, "")
+	case retriablePut(err): // the plugin cannot write the records that it buffers
+		r.run.Waits().SetRetry(task.WaitRetry, "put", "", err)
+	default:
 		return putError(err)
 	}
 	return nil
@@ -296,7 +305,7 @@ func (r *putLoop) putBatch(b *pipeline.Batch) error {
 		}
 		if err == nil {
 			r.Metrics.PutTime.Add(time.Since(begun))
-			r.Metrics.Sent.Add(int64(len(live)))
+			r.countPut(len(live))
 			if div.took(b, len(live)) {
 				break
 			}
@@ -430,6 +439,7 @@ func (r *putLoop) callPut(ctx context.Context, recs []data.Record) error {
 	if err := r.lettersFirst(recs); err != nil {
 		return err
 	}
+	r.errant.reported.Store(0)
 	r.run.Progress().Enter(task.CallPut)
 	defer r.run.Progress().Leave(task.CallPut)
 	return r.member.inTime("put", func() error {

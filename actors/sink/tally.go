@@ -21,6 +21,8 @@ type tally struct {
 	lines []tallyLine // by offset
 	last  int         // the line that was marked last, and probably is next
 	jumps []jump
+	// unconfirmed is the part of sum.Acknowledged that the plugin has not reported as safe yet.
+	unconfirmed int64
 
 	assignment int64
 	known      bool  // sum continues what the group has stored
@@ -200,6 +202,7 @@ func (k *tally) sumUp(to int64) (a stats.Account) {
 	}
 	k.jumps = slices.DeleteFunc(k.jumps, func(j jump) bool { return j.to <= to })
 	k.sum.Add(a)
+	k.unconfirmed += a.Acknowledged
 	k.sum.UpTo = max(from, to)
 	return a
 }

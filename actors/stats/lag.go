@@ -18,6 +18,7 @@ type Lag struct {
 	asked time.Time // when the lag was last read
 	// sampled permits one listing of the ends; see [Lag.Sample].
 	sampled bool
+	blocked bool // see [Lag.SetBlocked]
 }
 
 // partitionState is the state of one partition. Offsets are one past the last.
@@ -35,6 +36,22 @@ type partitionState struct {
 
 	oldest int64 // timestamp of the record at put, epoch ms; negative: unknown
 	exact  bool  // false: oldest is estimated from the preceding batch
+
+	// unsafe is the first record that was put and is not safe yet, and later is a batch after it. Once later is
+	// safe, its timestamp becomes the estimate for unsafe.
+	unsafe, later *recordMark
+	handed        int64 // after the last record that the plugin has received
+}
+
+// recordMark is the offset of a record and its timestamp in epoch ms.
+type recordMark struct{ offset, timestamp int64 }
+
+// start returns the record from which the lag counts.
+func (b *partitionState) start(blocked bool) recordMark {
+	if blocked && b.unsafe != nil && b.unsafe.offset < b.put {
+		return *b.unsafe
+	}
+	return recordMark{b.put, b.oldest}
 }
 
 func (b *partitionState) nothingInFlight() bool { return b.read <= b.put }
@@ -63,9 +80,9 @@ func (b *partitionState) sawEnd(end int64) {
 type PartitionLag struct {
 	connectors.TopicPartition
 	// Records is the number of offsets from the next record to put to the end; nil: unknown. Markers, aborted
-	// records and compacted records after that record count too.
+	// records and compacted records after that record count too. See also [Lag.SetBlocked].
 	Records *int64
-	// Seconds is the age of the next record to put, or 0 if there is none; nil: unknown.
+	// Seconds is the age of that record, or 0 if there is none; nil: unknown.
 	Seconds *float64
 }
 
@@ -87,12 +104,13 @@ func (l *Lag) Partitions() []PartitionLag {
 	out := make([]PartitionLag, 0, len(l.parts))
 	for tp, b := range l.parts {
 		p := PartitionLag{TopicPartition: tp}
-		if b.put >= 0 && now.Sub(b.confirmed) < endsExpiry {
-			p.Records = new(max(0, b.end-b.put))
+		first := b.start(l.blocked)
+		if first.offset >= 0 && now.Sub(b.confirmed) < endsExpiry {
+			p.Records = new(max(0, b.end-first.offset))
 		}
 		switch {
-		case b.put >= 0 && b.put < b.end && b.oldest >= 0: // a later end does not change the oldest record
-			p.Seconds = new(max(0, now.Sub(time.UnixMilli(b.oldest)).Seconds()))
+		case first.offset >= 0 && first.offset < b.end && first.timestamp >= 0: // a later end does not change it
+			p.Seconds = new(max(0, now.Sub(time.UnixMilli(first.timestamp)).Seconds()))
 		case p.Records != nil && *p.Records == 0:
 			p.Seconds = new(0.0)
 		}
@@ -139,7 +157,7 @@ func (l *Lag) Sample() (records int64, partitions int, known bool) {
 	l.sampled, known = true, true
 	for _, b := range l.parts {
 		known = known && b.put >= 0 && time.Since(b.confirmed) < endsExpiry
-		records += max(0, b.end-b.put)
+		records += max(0, b.end-b.start(l.blocked).offset)
 	}
 	return records, len(l.parts), known
 }
@@ -232,7 +250,37 @@ func (l *Lag) Putting(batch Polled) {
 	defer l.mu.Unlock()
 	if b := l.parts[batch.TopicPartition]; b != nil && batch.Gen >= b.gen {
 		b.put, b.oldest, b.exact = batch.First, batch.Timestamp, true
+		if b.unsafe == nil {
+			b.unsafe = &recordMark{batch.First, batch.Timestamp}
+		} else if b.later == nil {
+			b.later = &recordMark{batch.First, batch.Timestamp}
+		}
+		b.handed = batch.Next
 	}
+}
+
+// Safe notes that the plugin has finished the records before an offset.
+func (l *Lag) Safe(tp connectors.TopicPartition, offset int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch b := l.parts[tp]; {
+	case b == nil || b.unsafe == nil:
+	case offset >= b.handed:
+		b.unsafe, b.later = nil, nil
+	default:
+		if b.later != nil && b.later.offset <= offset {
+			b.unsafe, b.later = b.later, nil
+		}
+		b.unsafe.offset = max(b.unsafe.offset, offset)
+	}
+}
+
+// SetBlocked sets whether the task waits for its destination. The lag then includes the records that the plugin
+// buffers. Otherwise it does not, because a healthy sink may buffer records for hours.
+func (l *Lag) SetBlocked(blocked bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.blocked = blocked
 }
 
 // Put notes that records were put.
@@ -254,7 +302,10 @@ func (l *Lag) Seek(tp connectors.TopicPartition, offset, gen int64) {
 	defer l.mu.Unlock()
 	if b := l.parts[tp]; b != nil {
 		b.moveTo(offset)
-		b.gen, b.markers, b.oldest = gen, 0, -1
+		b.gen, b.markers, b.oldest, b.handed, b.later = gen, 0, -1, offset, nil
+		if b.unsafe != nil && b.unsafe.offset >= offset {
+			b.unsafe = nil
+		}
 	}
 }
 

@@ -165,3 +165,27 @@ func TestLagOfAnIdleTaskBeforeAnyRequest(t *testing.T) {
 		l.want("at the first request", "0 0")
 	})
 }
+
+// TestBlockedLagIncludesTheBuffer: the lag of a task that waits for its destination starts at the first unsafe record.
+func TestBlockedLagIncludesTheBuffer(t *testing.T) {
+	var l Lag
+	tp, now := connectors.TopicPartition{Topic: "t"}, time.Now()
+	for i := range int64(3) {
+		batch := Polled{TopicPartition: tp, First: 10 * i, Next: 10*i + 10,
+			Timestamp: now.Add(time.Duration(i-3) * time.Hour).UnixMilli()}
+		l.Fetched(batch, 30)
+		l.Putting(batch)
+		l.Put(batch)
+	}
+	for _, tt := range []struct {
+		blocked              bool
+		safe, records, hours int64
+	}{{false, 0, 0, 0}, {true, 0, 30, 3}, {true, 4, 26, 3}, {true, 12, 18, 2}, {false, 12, 0, 0}, {true, 30, 0, 0}} {
+		l.SetBlocked(tt.blocked)
+		l.Safe(tp, tt.safe)
+		records, seconds := l.Total()
+		if sample, _, _ := l.Sample(); *records != tt.records || sample != tt.records || int64(*seconds/3600) != tt.hours {
+			t.Errorf("%+v: the lag is %d records (sampled %d) and %.0f s", tt, *records, sample, *seconds)
+		}
+	}
+}

@@ -19,6 +19,7 @@ type Metrics struct {
 
 	Polled, Written      atomic.Int64 // source: records polled; acknowledged
 	Read, Sent           atomic.Int64 // sink: records consumed; put
+	Accepted             atomic.Int64 // sink: records that the destination has accepted
 	Active               Level        // source: records polled and not settled; sink: consumed and not committed
 	Batches              atomic.Int64
 	BatchMax             atomic.Int64
@@ -46,6 +47,9 @@ type Metrics struct {
 
 	finishedAtFailure atomic.Pointer[int64] // nil: the task has not failed
 }
+
+// Delivered returns the number of records that the destination has accepted. A source's destination is Kafka.
+func (m *Metrics) Delivered() int64 { return m.Written.Load() + m.Accepted.Load() }
 
 // MarkFailure notes that a run has ended with a failure.
 func (m *Metrics) MarkFailure() { m.finishedAtFailure.Store(new(m.Written.Load() + m.Read.Load())) }

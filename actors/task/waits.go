@@ -60,6 +60,7 @@ const (
 	WaitOverdue                 // longer than max.poll.interval.ms
 	waitPlugin                  // the plugin says so
 	WaitRetry                   // poll or put failed and is tried again
+	WaitFlush                   // a sink has failed to flush its records
 	waitRecord                  // a transform or converter failed and is tried again
 	waitBusy                    // a call takes long
 	WaitKafka
@@ -141,6 +142,14 @@ func (w *Waits) say(kind WaitKind) {
 		at.logged = true
 		w.log.Warn("the task waits: " + at.text)
 	}
+}
+
+// Destination reports whether a sink waits for the system that it writes to.
+func (w *Waits) Destination() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc([]WaitKind{WaitOverdue, waitPlugin, WaitRetry, WaitFlush, waitBusy, waitStalled},
+		func(kind WaitKind) bool { return w.now[kind].text != "" })
 }
 
 // Watch calls look at every tick until [Waits.Close]. look sets the reasons that must be polled, and reports whether

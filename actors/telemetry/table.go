@@ -407,6 +407,8 @@ func table() []metric {
 		own("troupe_task_mailbox_batches", "Batches that wait in the mailboxes between two stages.", func(v *view) float64 { return float64(v.task.Metrics.Mailbox.Load()) }),
 		own("troupe_task_credit_used_bytes", "Part of task.buffer.bytes that is in use.", func(v *view) float64 { return float64(v.task.Metrics.Credit.Load()) }),
 		ownTotal("troupe_task_batches_total", "Batches polled or consumed.", func(v *view) float64 { return float64(v.task.Metrics.Batches.Load()) }),
+		ownTotal("troupe_task_written_records_total", "Records that the destination accepted: Kafka, or a sink's system.",
+			func(v *view) float64 { return float64(v.task.Metrics.Delivered()) }),
 		ownTotal("troupe_task_filtered_records_total", "Records that a transform dropped.", func(v *view) float64 { return float64(v.task.Metrics.Filtered.Load()) }),
 		metric{name: "troupe_task_batch_seconds", help: "Time of a batch from poll or consume until it is settled.", summary: func(v *view) (uint64, float64) {
 			t := &v.task.Metrics.BatchTime

@@ -59,7 +59,8 @@ func TestFlow(t *testing.T) {
 
 func TestRatesAverageKnownValues(t *testing.T) {
 	known := func(records int64) series.Value { return series.Value{Known: true, Records: records} }
-	got, err := json.Marshal(rates([]series.Value{{}, {}, {}, known(30), known(0), known(0), known(15), known(30)}, 2))
+	got, err := json.Marshal(rates([]series.Value{{}, {}, {}, known(30), known(0), known(0), known(15), known(30)}, 2,
+		handedOver))
 	if want := "[null,2,0,1.5]"; err != nil || string(got) != want {
 		t.Errorf("got %s, %v; want %s", got, err, want)
 	}

@@ -41,7 +41,8 @@ func (in *Inspector) Series(ctx context.Context, name string) (cluster.Series, e
 	out := cluster.Series{Name: name, Start: window.Start().Unix(), Step: int64(series.Step.Seconds()),
 		Marks: marksOf(in.o.History.Of(name), window.Start()), Silent: in.pullSeries(ctx)}
 	values := in.o.Series.Read(name, window)
-	out.Rates, out.Lags, out.Errors = rates(values, 1), make([]*int64, len(values)), make([]*int64, len(values))
+	out.Rates, out.Written = rates(values, 1, handedOver), rates(values, 1, accepted)
+	out.Lags, out.Errors = make([]*int64, len(values)), make([]*int64, len(values))
 	for i := range values {
 		v := &values[i]
 		if v.Known {
@@ -65,22 +66,26 @@ func (in *Inspector) Sparklines(ctx context.Context, minutes int) (cluster.Spark
 	out := cluster.Sparklines{Start: window.Start().Unix(), Step: int64(width) * int64(series.Step.Seconds()),
 		Connectors: make(map[string]cluster.Sparkline), Silent: in.pullSeries(ctx)}
 	for _, name := range in.o.Configs.Snapshot().Connectors() {
-		line := rates(in.o.Series.Read(name, window), width)
+		values := in.o.Series.Read(name, window)
+		line := rates(values, width, handedOver)
 		if slices.ContainsFunc(line, func(rate *float64) bool { return rate != nil }) {
-			out.Connectors[name] = cluster.Sparkline{Rates: line}
+			out.Connectors[name] = cluster.Sparkline{Rates: line, Written: rates(values, width, accepted)}
 		}
 	}
 	return out, nil
 }
 
+func handedOver(v series.Value) (records int64, known bool) { return v.Records, v.Known }
+func accepted(v series.Value) (records int64, known bool)   { return v.Written, v.WrittenKnown }
+
 // rates returns the records per second of each width values, averaged over the known ones.
-func rates(values []series.Value, width int) []*float64 {
+func rates(values []series.Value, width int, count func(series.Value) (int64, bool)) []*float64 {
 	out := make([]*float64, 0, len(values)/width)
 	for group := range slices.Chunk(values, width) {
 		var records, seconds float64
 		for _, v := range group {
-			if v.Known {
-				records, seconds = records+float64(v.Records), seconds+series.Step.Seconds()
+			if n, known := count(v); known {
+				records, seconds = records+float64(n), seconds+series.Step.Seconds()
 			}
 		}
 		if seconds == 0 {

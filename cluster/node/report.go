@@ -59,7 +59,7 @@ func (h local) report(t *worker.TaskInfo, now time.Time) cluster.TaskReport {
 			cluster.WaitReport{Text: h.hide(w.Text), Since: w.Since.UTC(), Advice: h.hideAdvice(w.Advice)})
 	}
 	// The outcomes are read before the input, so that they never exceed it.
-	r.Filtered, r.FilteredBy = m.Filtered.Load(), m.Droppers()
+	r.Written, r.Filtered, r.FilteredBy = new(m.Delivered()), m.Filtered.Load(), m.Droppers()
 	r.Read, r.DeadLetterFailures = new(m.Polled.Load()+m.Read.Load()), m.DLQFailures.Load()
 	r.NoProgress = m.NoProgress()
 	if ms := m.StalledSince.Load(); ms > 0 {

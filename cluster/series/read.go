@@ -22,11 +22,13 @@ func (w Window) Start() time.Time { return time.Unix(int64(w.first)*stepSeconds,
 // Value is the sum of a connector's tasks in one step.
 type Value struct {
 	// Known reports whether every task was sampled. A sum over some of the tasks would look like a drop.
-	Known    bool
-	Records  int64
-	Errors   int64
-	LagKnown bool
-	Lag      int64
+	Known        bool
+	Records      int64
+	Errors       int64
+	WrittenKnown bool
+	Written      int64
+	LagKnown     bool
+	Lag          int64
 	// Restarted reports that a task was restarted on request. It is valid even if the value is not known.
 	Restarted bool
 }
@@ -36,13 +38,15 @@ type total struct {
 	records, errors, lag           int64
 	stayed, arrived, left, wanted  int
 	sampled, isNew, hasLag, lagGap bool
-	restarted                      bool
+	written                        int64
+	restarted, writtenGap          bool
 	wholeLag                       *int64 // replaces lag
 }
 
 func (t *total) add(p Point) {
 	t.sampled, t.isNew, t.restarted = true, t.isNew || p.New, t.restarted || p.Restarted
 	t.records += int64(p.Records)
+	t.written, t.writtenGap = t.written+int64(p.Written), t.writtenGap || !p.HasWritten
 	t.errors += int64(p.Errors)
 	t.stayed += int(p.Stayed)
 	t.arrived += int(p.Arrived)
@@ -67,6 +71,9 @@ func (t *total) value() Value {
 		return Value{Restarted: t.restarted}
 	}
 	v := Value{Known: true, Records: t.records, Errors: t.errors, Restarted: t.restarted}
+	if !t.writtenGap {
+		v.WrittenKnown, v.Written = true, t.written
+	}
 	if t.wholeLag != nil {
 		v.LagKnown, v.Lag = true, *t.wholeLag
 	} else if t.hasLag && !t.lagGap {

@@ -33,6 +33,7 @@ type Sampler struct {
 type sampledTask struct {
 	connector       string
 	records, errors int64
+	written         int64
 	restarts        int64
 	seen            bool // the last sample included the task
 }
@@ -93,10 +94,12 @@ func (s *Sampler) sample(node Node, now time.Time) map[string]Point {
 		p, ok := points[task.connector]
 		wanted, written := node.Wanted(task.connector)
 		if !ok {
-			p = Point{Sampled: true, Lag: noPartitions, Wanted: uint16(min(wanted, math.MaxUint16))}
+			p = Point{Sampled: true, HasWritten: true, Lag: noPartitions, Wanted: uint16(min(wanted, math.MaxUint16))}
 		}
 		records, errors := m.Written.Load()+m.Sent.Load(), m.Errors.Load()+m.PutRetries.Load()+m.RunFailures.Load()
 		p.Records, p.Errors = addCapped(p.Records, records-task.records), addCapped(p.Errors, errors-task.errors)
+		delivered := m.Delivered()
+		p.Written, task.written = addCapped(p.Written, delivered-task.written), delivered
 		if restarts := m.RequestedRestarts.Load(); restarts > task.restarts {
 			p.Restarted, task.restarts = true, restarts
 		}

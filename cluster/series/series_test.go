@@ -213,15 +213,15 @@ func TestLagAndErrors(t *testing.T) {
 		first.Errors.Add(3)
 		second.RunFailures.Add(1)
 		second.RequestedRestarts.Add(1)
-		check(Value{Known: true, Errors: 4, Restarted: true})
+		check(Value{Known: true, WrittenKnown: true, Errors: 4, Restarted: true})
 		p0, p1 := connectors.TopicPartition{Topic: "t"}, connectors.TopicPartition{Topic: "t", Partition: 1}
 		first.Lag.Assign(p0)
 		second.Lag.Assign(p1)
 		first.Lag.Listed(p0, 50, 10, 0)
-		check(Value{Known: true})
+		check(Value{Known: true, WrittenKnown: true})
 		first.Lag.Listed(p0, 50, 10, 0)
 		second.Lag.Listed(p1, 2, 0, 0)
-		check(Value{Known: true, LagKnown: true, Lag: 42})
+		check(Value{Known: true, WrittenKnown: true, LagKnown: true, Lag: 42})
 		if first.Lag.Wanted() {
 			t.Error("sampling makes the task read records for their age")
 		}
@@ -229,9 +229,9 @@ func TestLagAndErrors(t *testing.T) {
 			t.Error("a paused task does not list its ends for the next sample")
 		}
 		work() // the ends expire
-		check(Value{Known: true})
+		check(Value{Known: true, WrittenKnown: true})
 		n.failedLag.Store(new(int64(70)))
-		check(Value{Known: true, LagKnown: true, Lag: 70})
+		check(Value{Known: true, WrittenKnown: true, LagKnown: true, Lag: 70})
 	})
 }
 
@@ -249,7 +249,7 @@ func TestMemoryAndTrafficAreBounded(t *testing.T) {
 		}
 		b.want("477 478 479")
 		tracks := b.store.logs[a.store.origin].tracks
-		if size := cap(tracks["c"]) * int(unsafe.Sizeof(Point{})); size > 8<<10 || len(tracks["idle0"]) != 1 {
+		if size := cap(tracks["c"]) * int(unsafe.Sizeof(Point{})); size > 11<<10 || len(tracks["idle0"]) != 1 {
 			t.Errorf("a busy connector takes %d bytes, and an idle one %d points", size, len(tracks["idle0"]))
 		}
 		if !b.store.Read("idle0", Last(Steps, time.Now()))[0].Known {
@@ -280,4 +280,23 @@ func TestMissedStepsAreGaps(t *testing.T) {
 			t.Errorf("step %d: %+v", i, v)
 		}
 	}
+}
+
+func TestWrittenIsWhatTheDestinationAccepted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newCluster(t, 1).start("a")
+		m := n.startTask("c")
+		m.Sent.Add(5)
+		m.Accepted.Add(2)
+		work()
+		w := Last(1, time.Now())
+		if v := n.store.Read("c", w)[0]; v.Records != 5 || !v.WrittenKnown || v.Written != 2 {
+			t.Errorf("got %+v", v)
+		}
+		old := Point{Step: w.first, Sampled: true, Stayed: 1, Records: 1}
+		n.store.Merge([]Delta{{Origin: "old", Through: w.first, Tracks: map[string][]Point{"c": {old}}}})
+		if v := n.store.Read("c", w)[0]; v.Records != 6 || v.WrittenKnown {
+			t.Errorf("with the sample of an earlier release: %+v", v)
+		}
+	})
 }

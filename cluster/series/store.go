@@ -5,7 +5,7 @@
 // nothing. Nodes copy each other's logs: a node sends how far it has each log, and receives the rest. The samples of
 // a node therefore outlive it. A connector's series is the sum of its tracks in all logs.
 //
-// Memory. A point takes 32 bytes, and a track has at most 241. So each node holds at most 8 KB for each connector
+// Memory. A point takes 40 bytes, and a track has at most 241. So each node holds at most 11 KB for each connector
 // and node that ran its tasks in the last hour.
 package series
 
@@ -39,6 +39,7 @@ type Point struct {
 	Lag     int64  `json:"l,omitempty"` // records at the end of the step, noPartitions or unknownLag
 	Step    uint32 `json:"s"`
 	Records uint32 `json:"r,omitempty"`
+	Written uint32 `json:"c,omitempty"` // records that the destination has accepted
 	Errors  uint32 `json:"e,omitempty"`
 
 	Stayed  uint16 `json:"t,omitempty"` // tasks that were on the node during the whole step
@@ -50,6 +51,8 @@ type Point struct {
 	New     bool `json:"n,omitempty"` // the tasks that arrived have new configurations, so they ran nowhere before
 	// Restarted reports that a task was restarted on request, which does not always change its status.
 	Restarted bool `json:"q,omitempty"`
+	// HasWritten reports whether Written is known. A node of an earlier release neither samples nor relays it.
+	HasWritten bool `json:"h,omitempty"`
 	// WholeLag reports that Lag is that of the whole connector, measured in Kafka because tasks have failed.
 	WholeLag bool `json:"k,omitempty"`
 }

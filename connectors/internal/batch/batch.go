@@ -32,7 +32,8 @@ type Options struct {
 
 	// Backoff is the first pause of an outage. The pauses double up to 30 seconds.
 	Backoff time.Duration
-	// QuietRetries is the number of retries in an outage before the task reports that it waits.
+	// QuietRetries is the number of retries in an outage before the task reports that it waits. It reports
+	// that sooner if the retries take longer than [quietTime].
 	QuietRetries int
 	// FlushTimeout is the longest wait of a commit. The worker may allow less.
 	FlushTimeout time.Duration

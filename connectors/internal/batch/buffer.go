@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -23,13 +24,14 @@ const (
 // Buffer implements the methods of a sink task but Start. They must not be called concurrently, except for
 // [Buffer.Metrics] and [Buffer.Stop].
 type Buffer struct {
-	tc          connectors.SinkTaskContext
-	worker      worker // nil for other contexts
-	reporter    connectors.ErrantRecordReporter
-	destination Destination
-	options     Options
-	maxBytes    int
-	scratch     []byte // owned by Put
+	tc           connectors.SinkTaskContext
+	worker       worker            // nil for other contexts
+	countWritten func(records int) // nil for other contexts
+	reporter     connectors.ErrantRecordReporter
+	destination  Destination
+	options      Options
+	maxBytes     int
+	scratch      []byte // owned by Put
 
 	life    context.Context // ends with Stop. The context of tc.Go ends earlier, before the last commit.
 	cancel  context.CancelFunc
@@ -47,6 +49,7 @@ type Buffer struct {
 	notBefore  time.Time // from Retry-After
 	closing    bool      // no attempt starts between a closing commit and Close
 	waiting    error     // the outage that the task reports
+	shown      bool      // the task reports a wait
 	failure    error
 	waiters    []*waiter
 	counts     counts
@@ -68,7 +71,9 @@ func New(tc connectors.SinkTaskContext, d Destination, o Options) *Buffer {
 	}
 	b := &Buffer{tc: tc, reporter: tc.ErrantRecords(), destination: d, options: o,
 		maxBytes: max(bufferBytes, 2*o.MaxBytes), deliveries: make(map[*delivery]struct{})}
-	b.worker, _ = tc.(worker)
+	if b.worker, _ = tc.(worker); b.worker != nil {
+		b.countWritten = b.worker.CountWritten()
+	}
 	if o.MaxInFlight > 1 {
 		b.queue.held = make(map[uint64]struct{})
 	}
@@ -247,18 +252,20 @@ func (b *Buffer) fail(err error) {
 	}
 }
 
-// showOutage makes the task report the outage of the oldest request that has used its quiet retries.
+// showOutage makes the task report the outage of the oldest request that has used its quiet retries, or else the
+// failure of the oldest request that is overdue.
 func (b *Buffer) showOutage() {
-	var err error
+	var outage, overdue error
 	for _, f := range b.flights {
-		if err = f.outage; err != nil {
-			break
-		}
+		outage, overdue = cmp.Or(outage, f.outage), cmp.Or(overdue, f.overdue)
 	}
-	if err != nil {
-		advice.Waiting(b.tc, err.Error()+"; the request is retried until it succeeds", advice.Of(err))
-	} else if b.waiting != nil {
+	switch {
+	case outage != nil:
+		advice.Waiting(b.tc, outage.Error()+"; the request is retried until it succeeds", advice.Of(outage))
+	case overdue != nil:
+		advice.Waiting(b.tc, overdue.Error()+"; the request is retried", advice.Of(overdue))
+	case b.shown:
 		advice.Waiting(b.tc, "", advice.Advice{})
 	}
-	b.waiting = err
+	b.waiting, b.shown = outage, outage != nil || overdue != nil
 }

@@ -244,12 +244,14 @@ type fakeWorker struct {
 	connectors.SinkTaskContext
 	ownedFrom time.Time
 	closing   bool
+	written   int // guarded by Buffer.mu
 }
 
 func (w *fakeWorker) MaySend(connectors.TopicPartition) (bool, error) {
 	return !time.Now().Before(w.ownedFrom), nil
 }
 func (*fakeWorker) PutMustYield(waited time.Duration) bool   { return waited >= 3*time.Second }
+func (w *fakeWorker) CountWritten() func(int)                { return func(n int) { w.written += n } }
 func (*fakeWorker) Buffering(int64)                          {}
 func (*fakeWorker) ClosingTime() time.Duration               { return 8 * time.Second }
 func (w *fakeWorker) Closing(connectors.TopicPartition) bool { return w.closing }
@@ -286,4 +288,52 @@ func TestClosingCommitIsExact(t *testing.T) {
 		}
 		r.wantLog("0@0 1@1 2@2")
 	})
+}
+
+func TestOnlyAcceptedRecordsAreWritten(t *testing.T) {
+	withRig(t, Options{MaxItems: 4, MaxBuffered: 100}, func(r *rig) {
+		w := &fakeWorker{}
+		r.underWorker(w)
+		r.respond = func(n int, req *Request) Result {
+			if n == 0 {
+				req.Items[0].Result = Result{Outcome: Report, Err: errors.New("malformed")}
+				req.Items[1].Result = Result{Outcome: Skip}
+				req.Items[2].Result = unreachable
+			}
+			return Result{}
+		}
+		r.mustPut(4)
+		r.wantLog("0123@0 2@0")
+		r.Buffer.mu.Lock()
+		defer r.Buffer.mu.Unlock()
+		if w.written != 2 {
+			r.Errorf("%d records are written, want 2", w.written)
+		}
+	})
+}
+
+// TestLongRetriesAreReported: no setting lets a task that writes nothing stay quiet.
+func TestLongRetriesAreReported(t *testing.T) {
+	refused := Result{Outcome: Retry, Err: errors.New("500"), After: time.Second}
+	for _, failure := range []Result{unreachable, refused} {
+		withRig(t, Options{Backoff: time.Second, QuietRetries: 1000}, func(r *rig) {
+			r.respond = func(int, *Request) Result {
+				if time.Since(r.begun) < time.Minute {
+					return failure
+				}
+				return Result{}
+			}
+			r.mustPut(1)
+			for _, step := range []struct {
+				at   time.Duration
+				want string
+			}{{10 * time.Second, ""}, {31 * time.Second, failure.Err.Error() + "; the request is retried"},
+				{2 * time.Minute, ""}} {
+				time.Sleep(time.Until(r.begun.Add(step.at)))
+				if got := r.tc.Waits(); got != step.want {
+					r.Errorf("after %s the task waits for %q, want %q", step.at, got, step.want)
+				}
+			}
+		})
+	}
 }

@@ -13,6 +13,9 @@ const (
 	// minBackoff keeps a back-off of zero from turning an outage into a busy loop.
 	minBackoff = 10 * time.Millisecond
 	maxBackoff = 30 * time.Second
+	// quietTime is how long a request may keep failing before the task reports that it waits, however many retries
+	// the settings allow.
+	quietTime = 30 * time.Second
 )
 
 // flight is the life of one request, with its retries and halves. Buffer.mu guards the fields. Its sender modifies req,
@@ -25,6 +28,18 @@ type flight struct {
 	resumeAt time.Time          // the end of the pause before the next attempt
 	failures int                // consecutive attempts that an outage has left without progress
 	outage   error              // the last of them, once the quiet retries are used
+	since    time.Time          // when the request was taken from the queue, or last finished an item
+	overdue  error              // the last failure, once the next attempt is more than quietTime after since
+}
+
+// progressed records that the request has finished an item.
+func (f *flight) progressed() { f.since, f.overdue = time.Now(), nil }
+
+// retryAt schedules the next attempt after a failure.
+func (f *flight) retryAt(at time.Time, err error) {
+	if f.resumeAt = at; at.Sub(f.since) > quietTime {
+		f.overdue = err
+	}
 }
 
 // dispatch starts a sender for each request that is due.
@@ -60,7 +75,7 @@ func (b *Buffer) nextFlight() *flight {
 	if items == nil {
 		return nil
 	}
-	f := &flight{items: items}
+	f := &flight{items: items, since: time.Now()}
 	b.flights = append(b.flights, f)
 	return f
 }
@@ -106,9 +121,16 @@ func (b *Buffer) deliver(f *flight, items []*Item) {
 		default:
 			result = b.settle(f, result)
 		}
+		if len(f.req.Items) < before {
+			f.progressed()
+		}
 		if result.Outcome == Again {
 			b.backOff(f, result, len(f.req.Items) < before)
 			continue
+		}
+		if result.Outcome == Retry {
+			b.counts.retries++
+			f.retryAt(time.Now().Add(result.After), result.Err)
 		}
 		// Only a request that was sent during an outage shows that it is over.
 		b.outage = b.outage && !probe
@@ -117,8 +139,6 @@ func (b *Buffer) deliver(f *flight, items []*Item) {
 		b.notify()
 		switch result.Outcome {
 		case Retry:
-			b.counts.retries++
-			f.resumeAt = time.Now().Add(result.After)
 		case Split:
 			b.deliver(f, items[:len(items)/2])
 			b.deliver(f, items[len(items)/2:])
@@ -138,7 +158,7 @@ func (b *Buffer) backOff(f *flight, result Result, progress bool) {
 	// Jitter also lengthens a pause, so the limit is applied again.
 	pause := min(retry.Backoff{Initial: first, Max: maxBackoff, Jitter: 0.2}.Delay(f.failures), maxBackoff)
 	now := time.Now()
-	f.resumeAt = now.Add(pause)
+	f.retryAt(now.Add(pause), result.Err)
 	if until := now.Add(result.After); until.After(b.notBefore) {
 		b.notBefore = until
 	}
@@ -248,6 +268,7 @@ func (b *Buffer) settle(f *flight, result Result) (outage Result) {
 		}
 	}
 	var again []*Item
+	written := 0
 	var retried map[uint64]bool // by key: whether all its items in again are versioned
 	for _, item := range items {
 		if item.state != unfinished {
@@ -266,7 +287,7 @@ func (b *Buffer) settle(f *flight, result Result) (outage Result) {
 			if outcome == Skip {
 				b.counts.skipped++
 			} else {
-				b.counts.written++
+				written++
 			}
 			continue
 		}
@@ -278,6 +299,10 @@ func (b *Buffer) settle(f *flight, result Result) (outage Result) {
 			}
 			retried[item.Key] = item.Versioned && (versioned || !follows)
 		}
+	}
+	b.counts.written += int64(written)
+	if b.worker != nil {
+		b.countWritten(written)
 	}
 	f.req.Items = again
 	return outage

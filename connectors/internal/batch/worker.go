@@ -15,6 +15,7 @@ type worker interface {
 	PutMustYield(waited time.Duration) bool
 	Buffering(bytes int64)
 	ClosingTime() time.Duration
+	CountWritten() func(records int)
 }
 
 // reportFunc reports one record.

@@ -29,6 +29,7 @@ export interface TaskMetrics {
 export interface Metrics {
   records_per_second: number;
   records: number;
+  written: number | null;
   read: number;
   filtered: number;
   skipped: number;
@@ -187,6 +188,7 @@ export interface ConnectorSeries {
   start: number;
   step: number;
   records_per_second: Series;
+  written_per_second: Series;
   lag_records: Series;
   errors: Series;
   marks: Mark[];
@@ -194,7 +196,7 @@ export interface ConnectorSeries {
 
 export interface Sparklines {
   step: number;
-  connectors: Record<string, { records_per_second: Series }>;
+  connectors: Record<string, { written_per_second: Series }>;
 }
 
 export interface FlowEdge {

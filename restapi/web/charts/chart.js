@@ -111,7 +111,7 @@ function Reading({ series, values, index, unit }) {
  * @param {string} props.title
  * @param {string} props.unit
  * @param {ConnectorSeries} props.series
- * @param {"records_per_second" | "lag_records" | "errors"} props.field
+ * @param {"written_per_second" | "lag_records" | "errors"} props.field
  * @param {number} props.minutes The length of the time axis.
  */
 export function Chart({ title, unit, series, field, minutes }) {

@@ -34,7 +34,7 @@ function Numbers({ connector }) {
       <${Tile} label="Read" value=${metrics?.read} />
       <${Tile} label="Filtered" value=${metrics?.filtered} />
       <${Tile} label="Skipped" value=${metrics?.skipped} tone=${Boolean(metrics?.skipped) && "warn"} />
-      <${Tile} label="Written" value=${metrics?.records} />
+      <${Tile} label="Written" value=${metrics?.written} />
       <${Tile} label="Restarts" value=${metrics?.restarts} />
     </div>
   `;
@@ -75,7 +75,7 @@ function Charts({ connector: { name, type } }) {
   return html`
     <${Panel} title="Activity" aside=${controls}>
       <div class="charts">
-        <${Chart} title="Throughput" unit="records/s" field="records_per_second" ...${shared} />
+        <${Chart} title="Throughput" unit="records/s" field="written_per_second" ...${shared} />
         ${type === "sink" && html`<${Chart} title="Lag" unit="records" field="lag_records" ...${shared} />`}
         <${Chart} title="Errors" unit="per ${series.step} s" field="errors" ...${shared} />
       </div>

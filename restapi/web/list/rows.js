@@ -50,13 +50,13 @@ function useTrends() {
   return useMemo(() => {
     const { step = 30, connectors = {} } = data ?? {};
     let steps = (5 * 60) / step;
-    for (const { records_per_second: rates } of Object.values(connectors)) {
+    for (const { written_per_second: rates } of Object.values(connectors)) {
       const first = rates.findIndex((rate) => rate !== null);
       if (first >= 0) steps = Math.max(steps, rates.length - first);
     }
     return {
       minutes: Math.round((steps * step) / 60),
-      trendOf: (/** @type {string} */ name) => lookUp(connectors, name)?.records_per_second.slice(-steps),
+      trendOf: (/** @type {string} */ name) => lookUp(connectors, name)?.written_per_second.slice(-steps),
     };
   }, [data]);
 }
