@@ -372,6 +372,8 @@ func (p peers) PutTaskConfigs(ctx context.Context, url, connector string, config
 	return p.to(ctx, url, func(ctx context.Context, n *node) error { return n.herder.PutTaskConfigs(ctx, connector, configs) })
 }
 
+func (p peers) Instances(context.Context, string) ([]cluster.InstanceReport, error) { return nil, nil }
+
 func (p peers) BrokenLinks(context.Context, string) ([]cluster.BrokenLink, error) { return nil, nil }
 
 func (p peers) Reports(context.Context, string, string) ([]cluster.TaskReport, error) {

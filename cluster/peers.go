@@ -124,6 +124,8 @@ type Peers interface {
 	Drain(ctx context.Context, url, node string, drain bool) error
 	// Reports asks a node for those of its tasks, of one connector or with "" of all.
 	Reports(ctx context.Context, url, connector string) ([]TaskReport, error)
+	// Instances asks a node for the result of [Watcher.OwnInstances].
+	Instances(ctx context.Context, url string) ([]InstanceReport, error)
 	// Members asks a node for its generation of the group and for the member ids that it counts as members.
 	Members(ctx context.Context, url string) (generation int32, members []string, err error)
 	// BrokenLinks asks a node to which nodes its own requests fail.

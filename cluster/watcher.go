@@ -105,6 +105,15 @@ type WaitReport struct {
 	Advice advice.Advice `json:"advice,omitzero"`
 }
 
+// InstanceReport is the advice for a connector's instance that has failed or waits.
+type InstanceReport struct {
+	Connector string        `json:"connector"`
+	Worker    string        `json:"worker_id"`
+	State     string        `json:"state"`
+	Text      string        `json:"text"` // the cause
+	Advice    advice.Advice `json:"advice"`
+}
+
 // PartitionLag is how far a sink is behind in a partition.
 type PartitionLag struct {
 	connectors.TopicPartition
@@ -124,6 +133,8 @@ type Watcher interface {
 	Reports(ctx context.Context, connector string) (reports []TaskReport, silent []string, err error)
 	// OwnReports are those of this node.
 	OwnReports(ctx context.Context, connector string) ([]TaskReport, error)
+	// OwnInstances returns the reports of the connector instances on this node that have advice.
+	OwnInstances() []InstanceReport
 	// Lag tells besides where the partitions of a sink were at a time, if one is given: earliest,
 	// latest, or as RFC 3339.
 	Lag(ctx context.Context, name, at string) (ConnectorLag, error)

@@ -55,15 +55,7 @@ func visibleTo(r *request) func(string) bool {
 
 // seriesSince handles GET /cluster/series, by which nodes copy each other's samples.
 func (a *api) seriesSince(w http.ResponseWriter, r *request) {
-	switch {
-	case a.cluster.nodes == nil:
-		fail(w, errAlone)
-		return
-	case !cluster.Forwarded(r.Context()):
-		fail(w, a.cluster.signer.refusal(r.Request))
-		return
-	}
-	a.watch.tell(w, r, func(_ context.Context, c cluster.Watcher) (any, error) {
+	a.tellPeer(w, r, func(_ context.Context, c cluster.Watcher) (any, error) {
 		var have series.Versions
 		if err := json.Unmarshal([]byte(r.query.Get("have")), &have); err != nil {
 			return nil, cluster.Errorf(http.StatusBadRequest, "The parameter have must be a JSON object of steps")

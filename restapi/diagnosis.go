@@ -2,6 +2,7 @@ package restapi
 
 import (
 	"context"
+	"net/http"
 	"slices"
 
 	"github.com/troupeio/troupe/cluster"
@@ -45,6 +46,29 @@ func (o *overview) metrics(ctx context.Context, name string) ConnectorMetrics {
 		m.LagRecords, m.LagSeconds = o.watcher.FailedLag(ctx, name)
 	}
 	return m
+}
+
+// tellPeer is [watchAPI.tell] for a request that another node must have signed.
+func (a *api) tellPeer(w http.ResponseWriter, r *request, ask func(context.Context, cluster.Watcher) (any, error)) {
+	switch {
+	case a.cluster.nodes == nil:
+		fail(w, errAlone)
+	case !cluster.Forwarded(r.Context()):
+		fail(w, a.cluster.signer.refusal(r.Request))
+	default:
+		a.watch.tell(w, r, ask)
+	}
+}
+
+// ownInstances handles GET /cluster/instances.
+func (a *api) ownInstances(w http.ResponseWriter, r *request) {
+	a.tellPeer(w, r, func(_ context.Context, c cluster.Watcher) (any, error) { return c.OwnInstances(), nil })
+}
+
+// Instances implements [cluster.Peers].
+func (c *Client) Instances(ctx context.Context, base string) (out []cluster.InstanceReport, err error) {
+	err = c.get(ctx, base, "/cluster/instances", "", &out)
+	return out, err
 }
 
 // brokenLinks returns the pairs of nodes between which requests fail; see [cluster.Watcher.BrokenLinks].

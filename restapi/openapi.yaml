@@ -727,6 +727,34 @@ paths:
           $ref: '#/components/responses/Failure'
         '503':
           $ref: '#/components/responses/Unavailable'
+  /cluster/instances:
+    get:
+      operationId: getOwnInstances
+      tags:
+      - internal
+      summary: Between the nodes of a cluster
+      description: Returns the advice for this node's connector instances that have failed or wait. The request must be signed.
+      responses:
+        '200':
+          description: One object for each instance, with connector, worker_id, state, text and advice.
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '403':
+          $ref: '#/components/responses/Forbidden'
+        '404':
+          $ref: '#/components/responses/NotFound'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
   /cluster/series:
     get:
       operationId: getSeriesSince

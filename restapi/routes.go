@@ -115,6 +115,7 @@ func (a *api) routes() []route {
 		get("/connectors/{connector}/history", viewer(redacted(hide, a.watch.history, (*redactor).history))),
 		get("/series", anyViewer(a.watch.sparklines)),
 		get("/flow", anyViewer(a.watch.flow)),
+		get("/cluster/instances", admin(a.ownInstances)),
 		get("/cluster/series", admin(a.seriesSince)),
 		get("/connector-plugins", anyViewer(a.plugins.listPlugins)),
 		get("/connector-plugins/{plugin}/config", anyViewer(a.plugins.pluginConfig)),

@@ -55,7 +55,7 @@ var expectedRoles = map[string][]string{
 		"POST /cluster/nodes/{node}/drain", "POST /cluster/nodes/{node}/undrain",
 		"GET /admin/loggers", "GET /admin/loggers/{logger}", "PUT /admin/loggers/{logger}",
 		"POST /connectors/{connector}/tasks", "PUT /connectors/{connector}/fence", "POST /cluster/acks",
-		"GET /cluster/series",
+		"GET /cluster/series", "GET /cluster/instances",
 	},
 }
 

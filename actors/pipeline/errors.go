@@ -168,8 +168,8 @@ func (p *PoisonError) Advice() advice.Advice { return p.Report.Advice() }
 // Explain says in plain words what failed, where, under which setting, and what
 // to do next.
 func (p *PoisonError) Explain() string {
-	return strings.TrimSpace(fmt.Sprintf("%s Stage %s (%s) could not take %s. To skip such records and keep them, "+
-		"set errors.tolerance=all and errors.deadletterqueue.topic.name. Otherwise, fix the cause and restart the task.",
+	return strings.TrimSpace(fmt.Sprintf("%s Stage %s (%s) could not take %s. Fix the cause and restart the task. "+
+		"If only some records are bad, set errors.tolerance=all and errors.deadletterqueue.topic.name to keep them.",
 		p.Advice().Text(), p.Report.Stage, p.Report.Class, p.Report.Where()))
 }
 

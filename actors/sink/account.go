@@ -146,7 +146,11 @@ func (s *assignments) tallyPut(b *pipeline.Batch, end *partEnd) {
 
 // balanceAt sums a tally up to an offset, and tells if it does not add up. The lock is held.
 func (s *assignments) balanceAt(tp connectors.TopicPartition, k *tally, offset int64) balance {
-	if n := k.sumUp(offset).Missing(); n != 0 {
+	added := k.sumUp(offset)
+	if added.Acknowledged > 0 {
+		k.sum.Passed = s.common.Filter
+	}
+	if n := added.Missing(); n != 0 {
 		s.common.Metrics.Missing.Add(max(n, -n))
 		s.common.Log.Error("the account of a partition does not add up: this is a fault of Troupe's, please report it", "partition", tp.String(), "offset", offset, "missing", n)
 	}

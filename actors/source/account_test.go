@@ -3,6 +3,7 @@ package source
 import (
 	"testing"
 
+	"github.com/troupeio/troupe/actors/pipeline"
 	"github.com/troupeio/troupe/actors/stats"
 	"github.com/troupeio/troupe/codec/data"
 )
@@ -54,6 +55,25 @@ func TestAccountGoesOn(t *testing.T) {
 	l.PutBack(first) // the lease ran out before the offset was stored
 	if then := more(l); len(then) != 1 || then[0].Account.In != 14 || then[0].Account.Missing() != 0 {
 		t.Errorf("took %+v after that", then)
+	}
+}
+
+// TestAccountNamesTheFilterThatPassed: a run with other transforms takes the credit only when they pass a record.
+func TestAccountNamesTheFilterThatPassed(t *testing.T) {
+	p, l := data.NewStringMap("p", data.OfInt64(1)), newLedger()
+	l.stored = func(*data.MapValue) stats.Account { return stats.Account{Since: 5, In: 7, Acknowledged: 7, Passed: 1} }
+	l.filter = 3
+	dropped := sourceBatch([]*data.MapValue{p}, 1)
+	dropped.Drop(0, pipeline.Filtered)
+	f := l.add(dropped, (*inflight).close)
+	f.dropped.Store(1)
+	f.settleAll()
+	if a := l.Take()[0].Account; a.Passed != 1 || a.Filtered != 1 {
+		t.Errorf("after a dropped record: %+v", a)
+	}
+	l.add(sourceBatch([]*data.MapValue{p}, 2), (*inflight).close).settleAll()
+	if a := l.Take()[0].Account; a.Passed != 3 {
+		t.Errorf("after an acknowledged record: %+v", a)
 	}
 }
 

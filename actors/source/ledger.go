@@ -35,6 +35,7 @@ type ledger struct {
 
 	// stored returns the account that was stored with a partition's offset; nil: none are.
 	stored  func(partition *data.MapValue) stats.Account
+	filter  uint32       // see [stats.Account.Passed]
 	missing atomic.Int64 // see [Account.Missing]
 }
 
@@ -335,6 +336,9 @@ func (l *ledger) take(aborted bool) []PartitionOffset {
 				q.account.Filtered += q.account.Acknowledged - q.settled
 				q.account.Acknowledged = q.settled
 			}
+			if q.account.Acknowledged > q.settled {
+				q.account.Passed = l.filter
+			}
 			q.settled = q.account.Acknowledged
 			q.ready, q.hasReady = data.SourceOffset{}, false
 			out = append(out, PartitionOffset{q.partition, off, q.account})
@@ -379,7 +383,7 @@ func (l *ledger) PutBack(offsets []PartitionOffset) {
 			q.ready, q.hasReady = o.Offset, true
 		}
 		if o.Account.In > q.account.In { // of an earlier incarnation
-			q.account = o.Account
+			q.account, q.settled = o.Account, o.Account.Acknowledged
 		}
 	}
 }

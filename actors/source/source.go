@@ -138,6 +138,7 @@ func newRun(spec Spec, run *task.Run) *sourceRun {
 		ledger: newLedger(), toProduce: flow.NewQueue[any](), toCommit: flow.NewQueue[*inflight](),
 		pace:     make(chan time.Duration, 1),
 		pumpDone: make(chan struct{}), cut: make(chan struct{}), topics: make(map[string]bool)}
+	r.ledger.filter = spec.Filter
 	if k, ok := spec.Offsets.(AccountKeeper); ok {
 		r.ledger.stored = k.Account
 	}

@@ -1,6 +1,12 @@
 package stats
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"strings"
+)
 
 // Account counts the outcomes of a partition's records up to its stored offset. It is stored with that offset, so it
 // continues on whichever node runs the task next.
@@ -12,6 +18,27 @@ type Account struct {
 	Acknowledged int64 `json:"acknowledged"`
 	// Uncounted are offsets, not part of In, that a sink has skipped: its target had them already.
 	Uncounted int64 `json:"uncounted,omitempty"`
+	// Passed is [FilterOf] the configuration with which the last record was acknowledged.
+	Passed uint32 `json:"passed,omitempty"`
+}
+
+// filterSettings begin the names of the settings that decide which records a connector's transforms drop.
+var filterSettings = []string{"transforms", "predicates", "key.converter", "value.converter", "header.converter",
+	"topic"}
+
+// FilterOf returns a checksum of the settings that decide which records a connector's transforms drop, or 0 if it has
+// no transforms. config has unresolved references. The checksum is stored, so its computation must not change.
+func FilterOf(config map[string]string) uint32 {
+	if strings.TrimSpace(config["transforms"]) == "" {
+		return 0
+	}
+	var sum uint32
+	for _, key := range slices.Sorted(maps.Keys(config)) {
+		if slices.ContainsFunc(filterSettings, func(prefix string) bool { return strings.HasPrefix(key, prefix) }) {
+			sum = crc32.Update(sum, crc32.IEEETable, []byte(key+"\x00"+config[key]+"\x00"))
+		}
+	}
+	return sum | 1
 }
 
 // Missing returns the number of records without an outcome. It is 0 unless Troupe has lost records.

@@ -14,3 +14,23 @@ func TestStoredAccount(t *testing.T) {
 		}
 	}
 }
+
+func TestFilterOf(t *testing.T) {
+	of := func(key, value string) uint32 {
+		config := map[string]string{"transforms": "t", "transforms.t.type": "Filter", "topics": "in"}
+		config[key] = value
+		return FilterOf(config)
+	}
+	const stored = 2395081739
+	if got := of("tasks.max", "2"); got != stored {
+		t.Errorf("the checksum is %d, but stored accounts have %d", got, uint32(stored))
+	}
+	for _, key := range []string{"transforms.t.negate", "predicates.p.name", "value.converter", "topics"} {
+		if of(key, "x") == stored {
+			t.Errorf("the checksum ignores %s", key)
+		}
+	}
+	if got := of("transforms", " "); got != 0 {
+		t.Errorf("without transforms the checksum is %d", got)
+	}
+}

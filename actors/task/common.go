@@ -61,6 +61,8 @@ type Common struct {
 	Explain func(error) error
 	// Suspect, if not nil, returns a fault of the configuration that is named before the reason for a wait, or "".
 	Suspect func() (string, advice.Advice)
+	// Filter is [stats.FilterOf] the connector's configuration.
+	Filter uint32
 	// Spans creates the traces of batches; nil: tracing is off.
 	Spans Spans
 

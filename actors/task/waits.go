@@ -46,7 +46,7 @@ type Waits struct {
 type reason struct {
 	text   string // "": there is none
 	since  time.Time
-	advice advice.Advice
+	advice *advice.Advice // not nil while text is set; a pointer keeps an idle task small
 	logged bool
 }
 
@@ -120,7 +120,7 @@ func (w *Waits) SetWithAdvice(kind WaitKind, text string, begun time.Time, a adv
 		w.publish()
 		return
 	}
-	at.advice = a
+	at.advice = new(a)
 	if at.text != "" { // in other words, which the next look takes over
 		at.text = text
 		return
@@ -208,7 +208,7 @@ func (w *Waits) publish() {
 	var waits []stats.Wait
 	for _, at := range w.now {
 		if at.text != "" {
-			waits = append(waits, stats.Wait{Text: at.text, Since: at.since, Advice: at.advice})
+			waits = append(waits, stats.Wait{Text: at.text, Since: at.since, Advice: *at.advice})
 		}
 	}
 	w.history.SetWaits(waits)

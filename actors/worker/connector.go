@@ -18,6 +18,7 @@ import (
 	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
@@ -45,7 +46,10 @@ type (
 	}
 	connReconfigure struct{} // the plugin asks for new task configurations
 	// connWaiting is why the plugin has nothing to give to a task; the zero value ends the wait.
-	connWaiting struct{ reason, cure string }
+	connWaiting struct {
+		reason string
+		advice advice.Advice
+	}
 )
 
 // slowStart is after how long a start is said to wait.
@@ -114,15 +118,18 @@ func (k *connector) Receive(c actor.Context) {
 // showRefusal shows in the status why the task configurations cannot be stored. nil restores RUNNING.
 func (k *connector) showRefusal(err error) {
 	refusal := ""
+	problem := &InstanceProblem{State: "RESTARTING", Advice: advice.Advice{Cause: advice.Kafka, Cures: []advice.Cure{
+		advice.Edit("The write is retried, and existing tasks keep their old configurations. Raise the limit, "+
+			"or raise tasks.max so that each task gets less.", "tasks.max")}}}
 	if err != nil {
-		refusal = "Waiting: the connector's task configurations cannot be stored: " + err.Error() + "\n" +
-			"The write is retried, and existing tasks keep their old configurations. Raise the limit, " +
-			"or raise tasks.max so that each task gets less."
+		problem.Text = "the connector's task configurations cannot be stored: " + err.Error()
+		refusal = "Waiting: " + problem.Text + "\n" + problem.Advice.Text()
 	}
 	if s := k.supervisor; s.Current() == nil || !s.Up() || s.Ending() || refusal == k.refusal {
 		return
 	}
 	if k.refusal = refusal; err != nil {
+		k.info.Problem.Store(problem)
 		k.w.Listener.ConnectorRestarting(k.name, refusal)
 	} else {
 		k.showRunning()
@@ -131,6 +138,7 @@ func (k *connector) showRefusal(err error) {
 
 // showRunning reports RUNNING, and the wait if there is one.
 func (k *connector) showRunning() {
+	k.info.Problem.Store(nil)
 	if k.w.Listener.ConnectorRunning(k.name); k.wait.reason != "" {
 		k.showWait()
 	}
@@ -141,8 +149,9 @@ func (k *connector) showWait() {
 	trace := ""
 	if k.wait.reason != "" {
 		k.log.Warn("the connector waits: " + k.wait.reason)
-		trace = strings.TrimSpace("Waiting: " + k.wait.reason + "\n" + k.wait.cure)
+		trace = strings.TrimSpace("Waiting: " + k.wait.reason + "\n" + k.wait.advice.Text())
 	}
+	k.info.Problem.Store(&InstanceProblem{State: "RUNNING", Text: k.wait.reason, Advice: k.wait.advice})
 	if l, ok := k.w.Listener.(WaitListener); ok {
 		l.ConnectorWaiting(k.name, trace)
 	}
@@ -212,7 +221,7 @@ func (k *connector) Reported(c actor.Context, event any) {
 		k.showRunning()
 		k.answer(nil)
 	case connWaiting:
-		changed := e != k.wait
+		changed := e.reason != k.wait.reason || e.advice.Text() != k.wait.advice.Text()
 		if k.wait = e; changed && s.Up() && !s.Ending() && k.refusal == "" {
 			k.showWait()
 		}
@@ -236,6 +245,7 @@ func (k *connector) Reported(c actor.Context, event any) {
 		if !s.Up() && !s.Ending() {
 			const why = "the start of the connector has not returned for 10 seconds: what it connects to is slow or unreachable"
 			k.log.Warn("the connector waits: " + why)
+			k.info.Problem.Store(nil)
 			k.w.Listener.ConnectorRestarting(k.name, "Waiting: "+why)
 		}
 	}
@@ -257,6 +267,7 @@ func (k *connector) Ended(c actor.Context, failure error) {
 		k.log.Error(fmt.Sprintf("Connector %s failed and is not restarted by itself: %s", k.name, cause),
 			"class", v.Class.String())
 		const fallback = "Fix the cause and restart the connector; its running tasks are left alone."
+		k.info.Problem.Store(&InstanceProblem{State: "FAILED", Text: cause, Advice: advice.Of(failure)})
 		k.w.Listener.ConnectorFailed(k.name, supervise.Trace(failure, fallback))
 		return
 	}
@@ -264,6 +275,7 @@ func (k *connector) Ended(c actor.Context, failure error) {
 	after := v.Delay.Round(time.Millisecond)
 	k.log.Warn(fmt.Sprintf("Connector %s failed; it is restarted: %s", k.name, cause),
 		"after", after, "class", v.Class.String())
+	k.info.Problem.Store(&InstanceProblem{State: "RESTARTING", Text: cause, Advice: advice.Of(failure)})
 	k.w.Listener.ConnectorRestarting(k.name, supervise.RestartTrace(failure, v))
 }
 

@@ -83,5 +83,5 @@ func (c connectorContext) WaitingWithAdvice(reason string, a advice.Advice) {
 	if references, theirs := c.r.unresolved.cause(); references != "" {
 		reason, a = references+": "+reason, theirs
 	}
-	c.r.report(connWaiting{errtext.OneLine(reason), a.Text()})
+	c.r.report(connWaiting{errtext.OneLine(reason), a})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/actors/source"
 	"github.com/troupeio/troupe/actors/stats"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // Totals count starts on this node, as connect-worker-metrics has them.
@@ -60,6 +61,13 @@ type ConnectorInfo struct {
 	Ver   atomic.Value // string
 
 	Restarts atomic.Int64
+	Problem  atomic.Pointer[InstanceProblem] // nil: it has none
+}
+
+// InstanceProblem is the failure or the wait in the status of a connector's instance, with its advice.
+type InstanceProblem struct {
+	State, Text string
+	Advice      advice.Advice
 }
 
 // Tasks returns what runs here, sorted. It is safe to call from any goroutine.

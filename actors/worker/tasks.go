@@ -59,6 +59,7 @@ func (w *Worker) taskProps(id connectors.TaskID, want WantedTask, throttle *flow
 	b := &builder{w: w, id: id, want: want, info: info, plugin: p, reload: reload}
 	common.LeaseCause, common.CarriedRestarts = w.LeaseCause, w.placesOf(id.Connector, want.Connector).restartsOf(id.Task)
 	common.Losses = w.Findings.Recorder(id, log)
+	common.Filter = stats.FilterOf(want.Connector)
 	common.Explain, common.Suspect = b.unresolved.explain, b.unresolved.cause
 	b.common = common
 	if ok && p.Kind == connectors.SinkKind {

@@ -31,7 +31,7 @@ var phrases = []struct {
 		"cannot be reached", "unknownhost", "connection attempt failed", "communications link failure",
 		"refused. check that"}},
 	{advice.Slow, []string{"has not returned", "has been busy", "is stalled", "is locked by", "are held back"}},
-	{advice.Configuration, []string{"for configuration ", "missing required configuration", "set " + timeZone}},
+	{advice.Configuration, []string{"for configuration ", "missing required configuration"}},
 	{advice.NotFound, []string{"no such file", "does not exist", "doesn't exist", "not found", "is not there",
 		"couldn't find", "is missing", "no such table"}},
 	{advice.Kafka, []string{"kafka does not", "kafka has not", "transaction coordinator", "transactional id"}},
@@ -113,7 +113,7 @@ func (f *Facts) namedTransform(text string) string {
 // textStage returns the part at fault for a problem that concerns no single record.
 func (f *Facts) textStage(cause advice.Cause, text string) string {
 	switch cause {
-	case advice.Placement, advice.Throttled, advice.NodeUnreachable:
+	case advice.Placement, advice.NodeUnreachable:
 		return ""
 	case advice.DeadLetterQueue:
 		return stageQueue

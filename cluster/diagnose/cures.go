@@ -15,14 +15,18 @@ import (
 type problem struct {
 	text      string
 	advice    advice.Advice // from its origin; may be zero
-	hint      string        // the advice in its trace, if there is no report
 	exception string
 }
+
+// ownLimit reports whether a problem with the cause [advice.Throttled] is the connector's own limit, which is healthy.
+// A destination that refuses requests is not; its plugin gives cures, while the worker leaves them to the diagnosis.
+func (p problem) ownLimit() bool { return len(p.advice.Cures) == 0 }
 
 // ofProblem returns the reason for a problem. Advice from its origin takes precedence over general cures.
 func (f *Facts) ofProblem(health string, p problem) *cluster.Reason {
 	r := &cluster.Reason{Health: health, What: sentence(p.text), Cause: known(p.advice.Cause)}
-	if !slices.Contains([]advice.Cause{advice.MissingTopic, advice.NoMatch, advice.Throttled}, p.advice.Cause) {
+	if !slices.Contains([]advice.Cause{advice.MissingTopic, advice.NoMatch}, p.advice.Cause) &&
+		(p.advice.Cause != advice.Throttled || !p.ownLimit()) {
 		r.Quoted = clause(p.text)
 	}
 	if r.Cause == "" {
@@ -31,19 +35,15 @@ func (f *Facts) ofProblem(health string, p problem) *cluster.Reason {
 	if r.Cause == advice.Other && strings.HasSuffix(p.exception, ".ConfigException") {
 		r.Cause = advice.Configuration
 	}
-	r.Stage = f.textStage(r.Cause, p.text+" "+p.advice.Text())
-	hinted := f.namedSettings(p.hint)
+	if r.Cause != advice.Throttled || !p.ownLimit() {
+		r.Stage = f.textStage(r.Cause, p.text+" "+p.advice.Text())
+	}
+	r.Cures = slices.Clone(p.advice.Cures)
 	switch {
-	case len(p.advice.Cures) > 0:
-		r.Cures = slices.Clone(p.advice.Cures)
-	case len(hinted) > 0:
-		r.Cures = []advice.Cure{advice.Edit(p.hint, hinted...)}
-	case p.hint != "" && r.Cause == advice.NoMatch:
-		r.Cures = []advice.Cure{advice.Edit(p.hint, f.namedSettings(p.text)...)}
-	case p.hint != "" && r.Cause == advice.Other:
-		r.Cures = []advice.Cure{advice.Outside(p.hint), seeLogs}
-	default:
+	case len(r.Cures) == 0:
 		r.Cures = f.generalCures(r.Cause, r.Stage, p.text)
+	case r.Cause == advice.BadRecord && f.Kind == "sink":
+		r.Cures = append(r.Cures, f.keepRecords()...)
 	}
 	addRestart(r)
 	return r
@@ -104,10 +104,14 @@ func (f *Facts) generalCures(cause advice.Cause, stage, text string) []advice.Cu
 		if f.Kind != "sink" { // a record that a source cannot read never reaches the queue
 			return either(named, "Correct the record at its source, or the settings that describe its format.")
 		}
+		fix := advice.Outside("Change the destination so that it accepts the record.")
 		if strings.HasSuffix(stage, ".converter") { // the destination has not seen the record
-			return append(f.keepRecords(), advice.Outside("Correct the producer that wrote the record."))
+			fix = advice.Outside("Correct the producer that wrote the record.")
 		}
-		return append(f.keepRecords(), advice.Outside("Change the destination so that it accepts the record."))
+		if !f.succeeded(stage) {
+			return append([]advice.Cure{f.settingCure(stage, text), fix}, f.keepRecords()...)
+		}
+		return append(f.keepRecords(), fix)
 	case advice.Throttled:
 		limits := f.settingsLike(throttleSettings, "")
 		return []advice.Cure{advice.Edit("To read faster, raise or remove "+alternatives(limits)+".", limits...)}
@@ -188,18 +192,45 @@ func (f *Facts) ofFailure(health string, failure cluster.FailureReport) *cluster
 		settings := f.transformSettings(r.Stage)
 		r.Cures = []advice.Cure{advice.Edit("If the records are valid, correct "+alternatives(settings)+".", settings...)}
 	}
+	if len(r.Cures) == 0 && ofRecords && !f.succeeded(r.Stage) {
+		r.Cures = []advice.Cure{f.settingCure(r.Stage, failure.Message)}
+	}
 	if r.Cause == advice.BadRecord || ofRecords && len(given.Cures) == 0 || health == cluster.HealthSkipping {
 		r.Cures = append(r.Cures, f.keepRecords()...)
-	}
-	if len(given.Cures) == 0 && ofRecords && ownSetting && !transform && f.totals().written == 0 {
-		r.Cures = append(r.Cures, advice.Edit("Change "+r.Stage+" or its options only if they fit no record of the "+
-			"topic: they apply to all records.", r.Stage))
 	}
 	if len(r.Cures) == 0 {
 		r.Cures = f.generalCures(r.Cause, r.Stage, failure.Message)
 	}
 	addRestart(r)
 	return r
+}
+
+// succeeded reports whether a record has passed a stage since the tasks started. Until then the fault may be one of
+// every record, and a dead letter queue would receive the whole topic.
+func (f *Facts) succeeded(stage string) bool {
+	sum := f.totals()
+	switch {
+	case stage == stageConnector, stage == stageKafka:
+		return sum.written > 0
+	case f.Kind == "sink" && strings.HasSuffix(stage, ".converter"):
+		return sum.passed+sum.filtered > 0
+	}
+	return sum.passed > 0
+}
+
+// settingCure returns the first cure for a stage that no record has passed, if its code has given none.
+func (f *Facts) settingCure(stage, text string) advice.Cure {
+	const lead = "No record has succeeded yet. "
+	switch named := f.namedSettings(text); {
+	case strings.HasSuffix(stage, ".converter"):
+		return advice.Edit("Change "+stage+" or its options only if they fit no record of the topic: they apply to all "+
+			"records.", stage)
+	case len(named) > 0:
+		return advice.Edit(lead+"Correct "+alternatives(named)+" if it does not fit the records.", named...)
+	case stage == "":
+		return advice.Edit(lead+"Check that the transforms fit the records.", "transforms")
+	}
+	return advice.Edit(lead + "Check that the connector's settings and its destination fit the records.")
 }
 
 // keepRecords returns the cure that moves failing records to a dead letter queue, unless the connector does so

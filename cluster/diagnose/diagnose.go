@@ -26,6 +26,7 @@ type Facts struct {
 
 	Status      *cluster.ConnectorStatus // nil: it has none yet
 	Reports     []cluster.TaskReport     // of the nodes that responded
+	Instance    *cluster.InstanceReport  // nil: the instance has no advice, or its node did not send it
 	Units       []cluster.UnitView       // empty without a cluster
 	DeadLetters *DeadLetters             // nil: it has no queue, or they are not counted yet
 	// Database comes from the database of a change data capture connector whose task does not report on it.
@@ -33,6 +34,8 @@ type Facts struct {
 	// Losses and Dismissals are stored. Risks follow from the configuration; the reports have those of the tasks.
 	Losses, Risks []finding.Entry
 	Dismissals    []finding.Dismissal
+	// HasPassed reports whether the stored accounts show that the present transforms have passed a record.
+	HasPassed bool
 	// Events returns the connector's events, the latest last. It may be nil. Most diagnoses do not call it.
 	Events func() []cluster.Event
 

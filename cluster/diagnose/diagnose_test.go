@@ -51,6 +51,18 @@ func instanceIs(state, trace string) change {
 	}
 }
 
+func instanceAdvises(state, text string, cure advice.Cure) change {
+	return func(f *Facts, _ *cluster.TaskReport) {
+		f.Instance = &cluster.InstanceReport{State: state, Text: text,
+			Advice: advice.Advice{Cause: advice.NoMatch, Cures: []advice.Cure{cure}}}
+	}
+}
+
+// accepted sets the number of records that the sink has received, and how many the destination has accepted.
+func accepted(put, written int64) change {
+	return func(_ *Facts, r *cluster.TaskReport) { r.Records, r.Written = put, &written }
+}
+
 func failure(fail cluster.FailureReport) change {
 	if fail.At.IsZero() {
 		fail.At = ago(10 * time.Second)
@@ -166,8 +178,18 @@ func TestExplain(t *testing.T) {
 		{"no tasks yet", []change{noTasks, justChanged}, "WAITING STARTING starting", "It is generating", ""},
 		{"no tasks", []change{noTasks}, "WAITING WAITING no_tasks connector logs", "The connector has generated no", ""},
 		{"no file matches", []change{noTasks, justChanged,
-			instanceIs("RUNNING", "Waiting: no file in /in matches *.csv (setting pattern)\nCorrect pattern.")},
+			instanceIs("RUNNING", "Waiting: no file in /in matches *.csv (setting pattern)\nCorrect pattern."),
+			instanceAdvises("RUNNING", "no file in /in matches *.csv", advice.Edit("Correct pattern.", "pattern"))},
 			"WAITING WAITING no_match connector edit", "no file in /in matches *.csv", "Correct pattern."},
+		{"no file matches on an old node", []change{noTasks,
+			instanceIs("RUNNING", "Waiting: no file in /in matches *.csv (setting pattern)\nCorrect pattern.")},
+			"WAITING WAITING no_match connector edit,", "no file in /in matches *.csv", "Correct pattern if"},
+		{"a failed instance has its cure as data", []change{noTasks, instanceIs("FAILED", "x.Y: none; set a.b=c\nSet a.b=c."),
+			instanceAdvises("FAILED", "none", advice.Set("Set a.b=c.", "a.b", "c"))},
+			"FAILED FAILED no_match connector set", "none.", "Set a.b=c."},
+		{"advice of an earlier state", []change{noTasks, instanceIs("FAILED", "x.Y: disk full"),
+			instanceAdvises("RUNNING", "none", advice.Set("Set a.b=c.", "a.b", "c"))},
+			"FAILED FAILED other connector restart,logs", "disk full.", ""},
 		{"a restarting connector without tasks", []change{noTasks, config("connection.url", "jdbc:x"),
 			instanceIs("RESTARTING", "x.Y: connection refused\nRestarting in 2s (a transient failure); POST .../restart")},
 			"RESTARTING RESTARTING unreachable connector edit,", "connection refused.", "connection.url"},
@@ -187,21 +209,29 @@ func TestExplain(t *testing.T) {
 			"FAILED FAILED not_found connector edit,restart", "open /no/out", "Correct file"},
 		{"a failure whose status is not written", []change{failure(notJSON),
 			func(_ *Facts, r *cluster.TaskReport) { r.State = "FAILED" }},
-			"FAILED FAILED bad_record value.converter set,edit", "not JSON.", ""},
+			"FAILED FAILED bad_record value.converter edit,set", "not JSON.", ""},
 		{"a skipped record is not the failure", []change{failed, failure(skipped),
 			failure(fr{Then: "failed", Message: "disk full"})},
 			"FAILED FAILED other connector restart,logs", "disk full. (and 1 more)", "restart"},
 		{"one bad record", []change{failed, failure(notJSON)},
-			"FAILED FAILED bad_record value.converter set,edit", "not JSON.",
+			"FAILED FAILED bad_record value.converter edit,set", "not JSON.",
 			"errors.tolerance=all, " + queueTopic + "=my-sink-dlq and " + queueReplicas + "=-1"},
 		{"one bad record after good ones", []change{failed, failure(notJSON), counts(8, 0, 7)},
 			"FAILED FAILED bad_record value.converter set", "not JSON.", "errors.tolerance=all"},
-		{"a record that a sink rejects", []change{failed, failure(rejected)},
+		{"a record that a sink rejects", []change{failed, failure(rejected), accepted(9, 8)},
 			"FAILED FAILED bad_record connector set,restart", "too long.", queueTopic},
+		{"a sink rejects its first record", []change{failed, failure(rejected), accepted(9, 0)},
+			"FAILED FAILED bad_record connector edit,restart,set", "too long.", "No record has succeeded yet."},
+		{"a jar reports its first record", []change{failed, accepted(9, 0), config("index.mode", "x"),
+			failure(fr{Then: "failed", Stage: "TASK_PUT", Message: "not allowed by index.mode"})},
+			"FAILED FAILED bad_record connector edit,set", "not allowed", "Correct index.mode"},
+		{"a sink retries its first record", []change{waits("too long", advice.Advice{Cause: advice.BadRecord,
+			Cures: []advice.Cure{advice.Edit("Edit it.", "a")}})},
+			"WAITING WAITING bad_record connector edit,set", "too long.", "Edit it."},
 		{"a record that a source cannot read", []change{source, failed, failure(rejected)},
 			"FAILED FAILED bad_record connector restart", "too long.", "at its source"},
 		{"the queue is not consumed", []change{failed, failure(notJSON), config("topics.regex", "my.*")},
-			"FAILED FAILED bad_record value.converter set,edit", "not JSON.", "=dlq-my-sink "},
+			"FAILED FAILED bad_record value.converter edit,set", "not JSON.", "=dlq-my-sink "},
 		{"every queue would be consumed", []change{failed, failure(notJSON), config("topics.regex", ".*")},
 			"FAILED FAILED bad_record value.converter edit,edit", "not JSON.", "does not consume"},
 		{"advice from the origin", []change{failed, failure(advised)},
@@ -214,7 +244,7 @@ func TestExplain(t *testing.T) {
 		{"one of two equal transforms", []change{failed,
 			config("transforms", "a,c", "transforms.a.type", cast, "transforms.c.type", cast),
 			failure(fr{Then: "failed", Stage: "TRANSFORMATION", Class: cast, Message: "out of range"})},
-			"FAILED FAILED bad_record  set", "out of range.", ""},
+			"FAILED FAILED bad_record  edit,set", "out of range.", ""},
 		{"an unreachable registry", []change{taskIs("RESTARTING", "x.Y: z\nRestarting in 5s (a transient failure)."),
 			config("connection.url", "a", "value.converter.schema.registry.url", "b"),
 			failure(fr{Then: "restarts", Message: "VALUE_CONVERTER (Avro): connection refused"})},
@@ -243,7 +273,8 @@ func TestExplain(t *testing.T) {
 		{"a name does not select the cause", []change{
 			waits("the file /in/unreachable (setting file) is not there", advice.Advice{})},
 			"WAITING WAITING not_found connector edit,", "the file", "Correct file"},
-		{"rows from the future", []change{source, waits("rows are ahead; set db.timezone, which is UTC", advice.Advice{})},
+		{"rows from the future", []change{source, waits("rows are ahead; set db.timezone, which is UTC",
+			advice.Advice{Cause: advice.Configuration, Cures: []advice.Cure{advice.Edit("Correct db.timezone.")}})},
 			"WAITING WAITING configuration connector edit", "rows are ahead", "Correct db.timezone."},
 		{"stalled", []change{waits("put has not returned for 10 seconds", advice.Advice{}),
 			func(_ *Facts, r *cluster.TaskReport) { r.StalledAt = new(ago(time.Minute)) }},
@@ -251,9 +282,12 @@ func TestExplain(t *testing.T) {
 		{"throttled", []change{config("throttle.bytes.per.second", "1"),
 			waits("it holds records back", advice.Advice{Cause: advice.Throttled})},
 			"WAITING THROTTLED throttled  edit", "it holds", "throttle.bytes.per.second"},
+		{"the destination limits the rate", []change{config("throttle.bytes.per.second", "1"), waits("h responded 429",
+			advice.Advice{Cause: advice.Throttled, Cures: []advice.Cure{advice.Outside("Raise its limit.")}})},
+			"WAITING WAITING throttled connector", "h responded 429", "Raise its limit."},
 
 		{"skips without a queue", []change{failure(skipped), config("errors.tolerance", "all")},
-			"RUNNING SKIPPING bad_record value.converter set,edit", "30 records were skipped: not JSON.", queueTopic},
+			"RUNNING SKIPPING bad_record value.converter edit,set", "30 records were skipped: not JSON.", queueTopic},
 		{"skipped long ago", []change{failure(longAgo)}, "RUNNING RUNNING none", "It runs and is caught up", ""},
 		{"records await replay", []change{failure(skipped), letters(DeadLetters{Count: 5, At: now})},
 			"RUNNING SKIPPING bad_record value.converter edit,replay", "5 dead-letter records await replay: not JSON", ""},
@@ -281,6 +315,8 @@ func TestExplain(t *testing.T) {
 			"transforms.drop has dropped every record: 2,589 read", "predicates.p.pattern or transforms.drop.predicate"},
 		{"Java transforms drop all", []change{counts(3, 3, 0), config("transforms", "a,b")},
 			"RUNNING FILTERING filtered  edit,tap", "transforms.a and transforms.b have dropped", ""},
+		{"a filter for rare records", []change{counts(3, 3, 0), func(f *Facts, _ *cluster.TaskReport) { f.HasPassed = true }},
+			"RUNNING RUNNING none", "It runs and is caught up with its topics. Transforms have dropped 3 records.", ""},
 		{"a filter drops most", []change{counts(100, 99, 1)}, "RUNNING RUNNING none",
 			"It runs and is caught up with its topics. Transforms have dropped 99 records.", ""},
 		{"a sink buffers", []change{counts(100, 0, 100), func(_ *Facts, r *cluster.TaskReport) { r.InFlight = 40 }},

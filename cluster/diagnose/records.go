@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -86,14 +87,20 @@ func (f *Facts) skipping() *cluster.Reason {
 // manyRecords is the number of dropped records above which the records in flight no longer prevent a verdict.
 const manyRecords = 10_000
 
-// filtering explains a connector that has dropped every record that it has read.
-func (f *Facts) filtering() *cluster.Reason {
+// DropsAll reports whether the tasks have dropped every record that they have read since they started.
+func (f *Facts) DropsAll() bool {
 	sum := f.totals()
 	open := sum.read - sum.filtered - sum.skipped
-	if sum.filtered == 0 || sum.written > 0 || !sum.complete ||
-		open > 0 && (sum.filtered < manyRecords || open > sum.filtered/10) {
+	return sum.filtered > 0 && sum.passed == 0 && sum.complete &&
+		(open <= 0 || sum.filtered >= manyRecords && open <= sum.filtered/10)
+}
+
+// filtering explains a connector whose transforms have never passed a record.
+func (f *Facts) filtering() *cluster.Reason {
+	if f.HasPassed || !f.DropsAll() {
 		return nil
 	}
+	sum := f.totals()
 	var droppers, settings []string
 	for _, alias := range f.common().Transforms {
 		if len(sum.droppers) == 0 || slices.Contains(sum.droppers, alias) {
@@ -120,11 +127,13 @@ func (f *Facts) filtering() *cluster.Reason {
 
 // totals are sums over the reports of a connector's tasks.
 type totals struct {
-	read, written, filtered, skipped, inFlight int64
-	unqueued                                   int64 // skipped records that the dead letter queue refused
-	rate                                       float64
-	droppers                                   []string
-	complete                                   bool // every task has reported all counts
+	read, filtered, skipped, inFlight int64
+	passed                            int64 // records that a sink's plugin or Kafka has received
+	written                           int64 // records that the destination has accepted
+	unqueued                          int64 // skipped records that the dead letter queue refused
+	rate                              float64
+	droppers                          []string
+	complete                          bool // every task has reported all counts
 }
 
 func (f *Facts) totals() totals {
@@ -135,7 +144,8 @@ func (f *Facts) totals() totals {
 		} else {
 			sum.read += *r.Read
 		}
-		sum.written += r.Records
+		sum.passed += r.Records
+		sum.written += *cmp.Or(r.Written, &r.Records)
 		sum.filtered += r.Filtered
 		sum.skipped += r.Skipped
 		sum.inFlight += r.InFlight

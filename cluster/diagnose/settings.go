@@ -14,9 +14,6 @@ const (
 	queueReplicas = commonconfig.DeadLetterReplicas
 )
 
-// timeZone is the setting that a JDBC source names when rows lie in the future. It is usually not set yet.
-const timeZone = "db.timezone"
-
 // Parts of the names of settings that serve one purpose, the most likely first.
 var (
 	loginSettings    = []string{"password", "jaas", "user.info", "token", "secret", "user"}
@@ -71,9 +68,6 @@ func (f *Facts) namedSettings(text string) []string {
 				out = append(out, rest[:end])
 			}
 		}
-	}
-	if strings.Contains(text, "set "+timeZone) && f.Config[timeZone] == "" {
-		out = append(out, timeZone)
 	}
 	return append(out, f.settingsWhere(func(key, value string) bool {
 		quoted := len(value) > 1 && strings.ContainsAny(value, `/\$`) && strings.Contains(text, value)

@@ -114,41 +114,46 @@ func (f *Facts) failed(task int, s cluster.InstanceStatus, report *cluster.TaskR
 	if s.State == "RESTARTING" && s.Trace == "" && (failure == nil || report.RestartAt == nil) {
 		return f.restartRequested(task, report)
 	}
-	next, hint := traceAdvice(s.Trace)
 	var r *cluster.Reason
 	if failure != nil {
 		r = f.ofFailure(s.State, *failure)
 		r.NextAt = report.RestartAt
+	} else if p, ok := f.instanceProblem(task, s); ok {
+		r = f.ofProblem(s.State, p)
 	} else {
 		what := cmp.Or(cluster.CauseIn(s.Trace), "It failed, and its status has no cause")
-		r = f.ofProblem(s.State, problem{text: what, hint: hint})
+		r = f.ofProblem(s.State, problem{text: what})
 	}
-	r.Next = next
+	r.Next = restartTime(s.Trace)
 	return r
 }
 
-// traceAdvice splits the second line of a trace into the time of the restart and the advice. Either may be empty.
-func traceAdvice(trace string) (next, hint string) {
+// restartTime returns the sentence with which the second line of a trace announces the restart, or "".
+func restartTime(trace string) string {
 	_, rest, _ := strings.Cut(trace, "\n")
 	line, _, _ := strings.Cut(rest, "\n")
-	if strings.HasPrefix(line, "Restarting in ") {
-		if before, after, ok := strings.Cut(line, ")"); ok {
-			next, line = before+").", strings.TrimLeft(after, ".; ")
-		} else {
-			next, line = line, ""
-		}
+	if !strings.HasPrefix(line, "Restarting in ") {
+		return ""
 	}
-	// Kafka Connect continues with the stack, and earlier releases name REST routes.
-	for _, other := range []string{"Caused by: ", "\tat ", "POST ", "The task is running."} {
-		if strings.Contains(line, other) {
-			return next, ""
-		}
+	if before, _, ok := strings.Cut(line, ")"); ok {
+		return before + ")."
 	}
-	return next, line
+	return line
+}
+
+// instanceProblem returns the problem that the instance's node has reported, and whether it belongs to a status.
+func (f *Facts) instanceProblem(task int, s cluster.InstanceStatus) (problem, bool) {
+	if r := f.Instance; task == instance && r != nil && r.State == s.State && s.Trace != "" {
+		return problem{text: r.Text, advice: r.Advice}, true
+	}
+	return problem{}, false
 }
 
 // running explains a unit whose status is RUNNING.
 func (f *Facts) running(task int, s cluster.InstanceStatus, report *cluster.TaskReport) *cluster.Reason {
+	if p, ok := f.instanceProblem(task, s); ok {
+		return f.ofWait(p, nil, nil)
+	}
 	if r := f.waiting(s.Trace, report); r != nil {
 		return r
 	}
@@ -186,20 +191,22 @@ func (f *Facts) waiting(trace string, report *cluster.TaskReport) *cluster.Reaso
 	case strings.HasPrefix(trace, cluster.WaitingPrefix):
 		first, _, _ := strings.Cut(trace, "\n")
 		p, since = problem{text: strings.TrimPrefix(first, cluster.WaitingPrefix)}, cluster.WaitStart(trace)
-		if since == nil { // a connector's instance gives advice instead of a time
-			_, p.hint = traceAdvice(trace)
-		}
 	case report != nil && report.StalledAt != nil:
 		p.text = "The task is stalled: records are in flight, and none has finished within task.stall.timeout.ms"
 	default:
 		return nil
 	}
+	return f.ofWait(p, since, report)
+}
+
+// ofWait returns the reason for a wait. since and report may be nil.
+func (f *Facts) ofWait(p problem, since *time.Time, report *cluster.TaskReport) *cluster.Reason {
 	r := f.ofProblem(cluster.HealthWaiting, p)
 	r.State, r.Since = "WAITING", since
 	switch {
 	case report != nil && report.StalledAt != nil:
 		r.State, r.Health, r.Since = "STALLED", cluster.HealthStalled, report.StalledAt
-	case r.Cause == advice.Throttled:
+	case r.Cause == advice.Throttled && p.ownLimit():
 		r.Health = cluster.HealthThrottled
 	}
 	if slices.Contains([]advice.Cause{advice.Unreachable, advice.Kafka, advice.Slow}, r.Cause) {

@@ -44,6 +44,7 @@ func (in *Inspector) ExplainAll(ctx context.Context, reports []cluster.TaskRepor
 	in.failedLags.retain(s.Contains)
 	in.databases.retain(s.Contains)
 	in.risks.retain(s.Contains)
+	in.passed.retain(s.Contains)
 	return in.diagnose(ctx, s, s.Connectors(), reports, silent, countWaitAll)
 }
 
@@ -71,12 +72,14 @@ func (in *Inspector) diagnose(ctx context.Context, s *store.Snapshot, names []st
 		facts[i] = in.facts(ctx, s, name)
 		facts[i].Reports, facts[i].Units, facts[i].Cluster = reportsOf[name], units[name], shared
 		counts = append(counts, in.countLetters(s, name, reportsOf[name]),
-			in.examineDatabase(s, name, reportsOf[name]))
+			in.examineDatabase(s, name, reportsOf[name]), in.readPassed(&facts[i]))
 	}
+	in.addInstances(ctx, facts, silent)
 	await(ctx, countWait, counts...)
 	out := make(map[string]*cluster.Explanation, len(names))
 	for _, f := range facts {
 		f.DeadLetters, f.Database = in.countedLetters(s, f.Name), in.examinedDatabase(s, f.Name, f.Reports)
+		f.HasPassed = in.hasPassed(&f)
 		out[f.Name] = new(diagnose.Explain(f))
 	}
 	return out, nil

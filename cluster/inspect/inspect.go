@@ -60,6 +60,8 @@ type Cluster interface {
 type Local interface {
 	// Reports returns the reports of a connector's tasks on this node, or of all tasks if connector is "".
 	Reports(connector string) []cluster.TaskReport
+	// Instances returns the reports of the connector instances on this node that have advice.
+	Instances() []cluster.InstanceReport
 	// Tap returns the latest samples of a connector's tasks on this node.
 	Tap(ctx context.Context, connector string) []*pipeline.Sample
 	// Previews returns the previews of the connector with this resolved configuration.
@@ -84,6 +86,7 @@ type Inspector struct {
 	letterCounts *survey[letterCount]          // by connector
 	failedLags   *survey[cluster.ConnectorLag] // by connector
 	databases    *survey[examination]          // by connector
+	passed       *survey[[]uint32]             // by connector: the values of stats.Account.Passed
 	othersLinks  *survey[[]cluster.BrokenLink] // has one key
 	ownLinks     links
 	risks        configRisks
@@ -94,7 +97,7 @@ var _ cluster.Watcher = (*Inspector)(nil)
 // New returns an inspector. The caller closes it.
 func New(o Options) *Inspector {
 	return &Inspector{o: o, letterCounts: newSurvey[letterCount](), failedLags: newSurvey[cluster.ConnectorLag](),
-		databases: newSurvey[examination](), othersLinks: newSurvey[[]cluster.BrokenLink]()}
+		databases: newSurvey[examination](), passed: newSurvey[[]uint32](), othersLinks: newSurvey[[]cluster.BrokenLink]()}
 }
 
 // Close ends the measurements that run in the background.
@@ -102,5 +105,6 @@ func (in *Inspector) Close() {
 	in.letterCounts.close()
 	in.failedLags.close()
 	in.databases.close()
+	in.passed.close()
 	in.othersLinks.close()
 }

@@ -39,6 +39,18 @@ func (h local) Reports(connector string) []cluster.TaskReport {
 	return out
 }
 
+// Instances implements [inspect.Local].
+func (h local) Instances() []cluster.InstanceReport {
+	out := []cluster.InstanceReport{}
+	for _, c := range h.work.Connectors() {
+		if p := c.Problem.Load(); p != nil && p.Advice.Cause != "" {
+			out = append(out, cluster.InstanceReport{Connector: c.Name, State: p.State,
+				Text: h.hide(p.Advice.Short(p.Text)), Advice: h.hideAdvice(p.Advice)})
+		}
+	}
+	return out
+}
+
 // Tap implements [inspect.Local].
 func (h local) Tap(ctx context.Context, connector string) []*pipeline.Sample {
 	return h.work.Tap(ctx, connector)
@@ -56,7 +68,7 @@ func (h local) report(t *worker.TaskInfo, now time.Time) cluster.TaskReport {
 	r.Waiting = h.hide(h.states.Waiting(t.ID))
 	for _, w := range t.History.Waits() {
 		r.Waits = append(r.Waits,
-			cluster.WaitReport{Text: h.hide(w.Text), Since: w.Since.UTC(), Advice: h.hideAdvice(w.Advice)})
+			cluster.WaitReport{Text: h.hide(w.Advice.Short(w.Text)), Since: w.Since.UTC(), Advice: h.hideAdvice(w.Advice)})
 	}
 	// The outcomes are read before the input, so that they never exceed it.
 	r.Written, r.Filtered, r.FilteredBy = new(m.Delivered()), m.Filtered.Load(), m.Droppers()
@@ -84,7 +96,7 @@ func (h local) report(t *worker.TaskInfo, now time.Time) cluster.TaskReport {
 	}
 	failures, next := t.History.Last()
 	for _, f := range failures {
-		r.Failures = append(r.Failures, cluster.FailureReport{First: f.First.UTC(), At: f.At.UTC(), Count: f.Count, Then: string(f.Then), Exception: f.Exception, Message: h.hide(f.Text), Setting: f.Setting,
+		r.Failures = append(r.Failures, cluster.FailureReport{First: f.First.UTC(), At: f.At.UTC(), Count: f.Count, Then: string(f.Then), Exception: f.Exception, Message: h.hide(f.Advice.Short(f.Text)), Setting: f.Setting,
 			Stage: string(f.Stage), Class: f.Class, Record: h.hide(f.Record), Sample: f.Sample,
 			Advice: h.hideAdvice(f.Advice)})
 	}

@@ -119,6 +119,7 @@ func Outside(text string) Cure { return Cure{Text: text} }
 type Advice struct {
 	Cause Cause  `json:"cause,omitempty"`
 	Cures []Cure `json:"cures,omitempty"`
+	Hint  string `json:"-"` // see [Hinted]
 }
 
 // Text returns the cures in one line.
@@ -132,10 +133,7 @@ func (a Advice) Text() string {
 
 // With attaches advice to err without changing its text. It returns nil if err is nil.
 func With(err error, cause Cause, cures ...Cure) error {
-	if err == nil {
-		return nil
-	}
-	return &advised{err, Advice{cause, cures}}
+	return Advice{Cause: cause, Cures: cures}.Attach(err)
 }
 
 type advised struct {
