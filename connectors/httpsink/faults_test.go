@@ -287,3 +287,23 @@ func TestOrderWithRequestsInFlight(t *testing.T) {
 		}
 	}
 }
+
+func TestUnsupportedMediaTypeNamesTheSetting(t *testing.T) {
+	const setting = "http.headers.content.type"
+	service := serve(t, func(http.ResponseWriter, request) int { return http.StatusUnsupportedMediaType })
+	for _, tt := range []struct {
+		body   string
+		extra  []string
+		action advice.Action
+	}{
+		{`{"a":1}`, nil, advice.ActionSet},
+		{"text", nil, advice.ActionEdit},
+		{`{"a":1}`, []string{setting, "application/json"}, advice.ActionEdit},
+	} {
+		s := start(t, settings(service.URL, tt.extra...))
+		cures := advice.Of(s.wantFailure(s.strings(tt.body), connectors.Poison, "415")).Cures
+		if len(cures) != 1 || cures[0].Action != tt.action || !strings.Contains(cures[0].Text, setting) {
+			t.Errorf("%s with %q has the cures %+v", tt.body, tt.extra, cures)
+		}
+	}
+}

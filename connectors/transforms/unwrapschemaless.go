@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // isChangeEvent reports whether a value without a schema has the shape of Debezium's envelope.
@@ -33,8 +34,11 @@ func member(v data.Value, key string) data.Value {
 func (t *unwrap) applySchemaless(r *data.Record) (bool, error) {
 	event := r.Value
 	if isChangeEvent(member(event, "payload").Map()) && member(event, "schema").Map() != nil {
-		return false, connectors.ConfigError("the change events of topic %s contain a schema, but the converter does not read it: "+
-			"set value.converter.schemas.enable=true and key.converter.schemas.enable=true", r.Topic)
+		const hint = ": set value.converter.schemas.enable=true and key.converter.schemas.enable=true"
+		err := connectors.ConfigError("the change events of topic %s contain a schema, but the converter does not read it"+
+			hint, r.Topic)
+		return false, advice.Hinted(err, hint, advice.Configuration, advice.Set("Let the converters read the schema"+hint+".",
+			"value.converter.schemas.enable", "true", "key.converter.schemas.enable", "true"))
 	}
 	if !isChangeEvent(event.Map()) {
 		return true, nil

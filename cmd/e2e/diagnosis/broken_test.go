@@ -25,6 +25,9 @@ type row struct {
 	stage  string
 	text   string // a regular expression for the summary
 
+	// queueFirst allows a dead letter queue as the first cure, because other records may have succeeded.
+	queueFirst bool
+
 	cures []cure
 	// arrived checks the destination after the cures.
 	arrived func(c *subject)
@@ -62,7 +65,7 @@ func restartAfter(work func(*subject)) cure { return cure{action: advice.ActionR
 func TestBrokenConnectors(t *testing.T) {
 	harness.Parallel(t)
 	browser, w := browsertest.Start(t), newWorld(t)
-	rows := slices.Concat(sinkRows, sourceRows, databaseRows)
+	rows := slices.Concat(sinkRows, httpRows, sourceRows, databaseRows)
 	failed := make(map[string]bool)
 	phase := func(name string, do func(c *subject, r row)) {
 		for _, r := range rows {
@@ -108,6 +111,9 @@ func (r row) checkTools(c *subject) string {
 	if !health.MatchString(e.Health) || e.Cause != r.cause || !text.MatchString(e.Summary) ||
 		e.Reasons[0].Stage != r.stage {
 		return fmt.Sprintf("explain: %s, %s, %q, %+v", e.Health, e.Cause, e.Summary, e.Reasons)
+	}
+	if first := e.Reasons[0].Cures[0]; first.Settings["errors.tolerance"] != "" && !r.queueFirst {
+		return "the first cure is a dead letter queue: " + first.Text
 	}
 	text = regexp.MustCompile(r.anywhere())
 	for _, command := range []string{"ls", "status"} {

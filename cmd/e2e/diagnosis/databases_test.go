@@ -87,6 +87,18 @@ var databaseRows = []row{
 		health: "FAILED", cause: advice.BadRecord, stage: "connector", text: `too long`,
 		cures: []cure{set(queue)}, arrived: all(tableHas("(2,Bo)"), topicHas("-dlq", person(1, "Ann"))),
 		remains: "SKIPPING"},
+	{name: "enum-column",
+		create: jdbcSink("create type $t_name as enum ('Ann'); create table $t (id int, name $t_name);"),
+		health: retrying, cause: advice.BadRecord, stage: "connector", text: `column name .*SQLSTATE 42804\)(\.|; put is)`,
+		cures: []cure{editTo("connection.url", func(c *subject) string {
+			return c.postgres.URL + "?stringtype=unspecified"
+		})}, arrived: annArrived},
+	{name: "column-required", create: jdbcSink(people),
+		then: all(annCommitted, statements("alter table $t add n int not null default 0; alter table $t alter n drop default"),
+			produceBo),
+		health: "FAILED", cause: advice.BadRecord, stage: "connector", text: `violates not-null`,
+		cures:   []cure{restartAfter(statements("alter table $t alter n set default 0"))},
+		arrived: tableHas("(1,Ann,0) (2,Bo,0)")},
 	{name: "privilege-absent", create: jdbcSink(people + login + "grant select on $t to $t;"), then: produceBo,
 		health: retrying, cause: advice.Permission, stage: "connector", text: `permission denied`,
 		cures: []cure{restartAfter(statements(grant))}, arrived: tableHas(bothPeople)},

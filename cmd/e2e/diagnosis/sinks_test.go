@@ -52,6 +52,17 @@ func request(status int, action string) func(*subject) {
 
 func produce(values ...string) func(*subject) { return func(c *subject) { c.produce(values...) } }
 
+// dropsTombstone produces a tombstone, and waits until the sink has dropped it and is healthy.
+func dropsTombstone(c *subject) {
+	harness.ProduceRecords(c.t, c.broker, &kgo.Record{Topic: c.name})
+	harness.Eventually(c.t, func() string {
+		if e := c.explain(); !e.Healthy || !strings.HasSuffix(e.Summary, "Transforms have dropped 1 record.") {
+			return "it is " + e.Health + ": " + e.Summary
+		}
+		return ""
+	})
+}
+
 var sinkRows = []row{
 	{name: "directory-missing",
 		create: func(c *subject) map[string]string { return c.sink(abc, "file", c.path("dir/out")) },
@@ -88,7 +99,8 @@ var sinkRows = []row{
 		cures: []cure{set("key.converter")}, arrived: fileHas(abc...)},
 	{name: "one-bad-record", create: jsonSink(slices.Insert(slices.Clone(objects), 2, "id=8"), plainJSON...),
 		health: "FAILED", cause: advice.BadRecord, stage: "value.converter", text: `plain text, unlike other records`,
-		cures: []cure{set(queue)}, arrived: all(fileHas(objects...), topicHas("-dlq", "id=8")), remains: "SKIPPING"},
+		queueFirst: true,
+		cures:      []cure{set(queue)}, arrived: all(fileHas(objects...), topicHas("-dlq", "id=8")), remains: "SKIPPING"},
 	{name: "first-record-bad", create: jsonSink(append([]string{"id=0"}, objects...), plainJSON...),
 		health: "FAILED", cause: advice.BadRecord, stage: "value.converter", text: `plain text`,
 		cures: []cure{set(queue)}, arrived: all(fileHas(objects...), topicHas("-dlq", "id=0")), remains: "SKIPPING"},
@@ -99,6 +111,16 @@ var sinkRows = []row{
 		health: "FILTERING", cause: advice.Filtered, stage: "transforms.drop",
 		text:  `^transforms.drop has dropped every record: 3 read`,
 		cures: []cure{edit("transforms.drop.negate", "false")}, arrived: all(restarted, produce("d"), fileHas("d"))},
+	// The filter has passed a record, so it is healthy after a resume, but not after its change.
+	{name: "filter-changed", create: sink(abc, append(slices.Clone(dropAll), "transforms.drop.negate", "false")...),
+		then: all(fileHas(abc...), request(204, "stop"), func(c *subject) { c.worker.WaitState(c.name, "STOPPED") },
+			request(202, "resume"), dropsTombstone, func(c *subject) {
+				c.shell("troupe set " + c.name + " transforms.drop.negate=true")
+			}, restarted, produce("d")),
+		health: "FILTERING", cause: advice.Filtered, stage: "transforms.drop",
+		text:    `^transforms.drop has dropped every record: 1 read`,
+		cures:   []cure{edit("transforms.drop.negate", "false")},
+		arrived: all(restarted, produce("e"), fileHas("a", "b", "c", "e"))},
 	{name: "topic-misspelled",
 		create: func(c *subject) map[string]string {
 			return c.sink(abc, append([]string{"topics", strings.Replace(c.name, "topic", "tpoic", 1)}, noTopicCreation...)...)
@@ -138,9 +160,10 @@ var sinkRows = []row{
 	{name: "skips-without-queue",
 		create: jsonSink([]string{objects[0], "id=8"}, append([]string{"errors.tolerance", "all"}, plainJSON...)...),
 		health: "SKIPPING", cause: advice.BadRecord, stage: "value.converter", text: `^1 record was skipped: .*plain text`,
-		cures:   []cure{set(queue)},
-		arrived: all(restarted, produce("id=9", objects[1]), fileHas(objects[:2]...), topicHas("-dlq", "id=9")),
-		remains: "SKIPPING"},
+		queueFirst: true,
+		cures:      []cure{set(queue)},
+		arrived:    all(restarted, produce("id=9", objects[1]), fileHas(objects[:2]...), topicHas("-dlq", "id=9")),
+		remains:    "SKIPPING"},
 	{name: "letters-await-replay",
 		create: func(c *subject) map[string]string {
 			return c.sink(abc, append([]string{"errors.tolerance", "all", queue, c.name + "-dlq",

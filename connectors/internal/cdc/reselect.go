@@ -75,7 +75,8 @@ func (e *Emitter) reselect(t *Table, row []data.Value) error {
 		return err
 	case rule.fail:
 		return advice.With(data.Errorf("cannot read the missing columns of a changed row of %s: the row no longer "+
-			"exists", t.name), advice.BadRecord, advice.Edit("Accept such rows with the mode warn.", rule.modeSetting))
+			"exists", t.name), advice.BadRecord,
+			advice.Set("Accept such rows with "+rule.modeSetting+"=warn.", rule.modeSetting, "warn"))
 	}
 	t.warnOnce("", "cannot read the missing columns of a changed row because the row no longer exists")
 	return nil

@@ -136,8 +136,9 @@ func (t *Table) buildKey() (err error) {
 		if c.Schema == nil { // without the column, different rows would share a key
 			return advice.With(connectors.ConfigError("the key column %s has the unsupported type %s",
 				t.qualified(c), c.TypeName), advice.Configuration,
-				advice.Edit("Write columns of unknown types as bytes, choose other key columns, or exclude the table.",
-					"include.unknown.datatypes", "message.key.columns", "table.exclude.list"))
+				advice.Set("To write columns of unknown types as bytes, set include.unknown.datatypes=true.",
+					"include.unknown.datatypes", "true"),
+				advice.Edit("Choose other key columns, or exclude the table.", "message.key.columns", "table.exclude.list"))
 		}
 		key.Field(t.settings.fieldName(c.Name), annotate(c.Schema, c.Comment, nil))
 		t.needed[i] = true
@@ -150,8 +151,8 @@ func (t *Table) buildKey() (err error) {
 
 func (t *Table) badFields(err error) error {
 	return advice.With(connectors.ConfigError("the columns of %s do not form a schema: %w", t.name, err),
-		advice.Configuration, advice.Edit("Keep the field names distinct: choose avro_unicode, or exclude a column.",
-			"field.name.adjustment.mode", "column.exclude.list"))
+		advice.Configuration, advice.Set("Keep the field names distinct with field.name.adjustment.mode=avro_unicode.",
+			"field.name.adjustment.mode", "avro_unicode"), advice.Edit("Exclude a column.", "column.exclude.list"))
 }
 
 func (t *Table) qualified(c *Column) string { return t.name + "." + c.Name }

@@ -1,7 +1,9 @@
 package aiven
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -40,6 +42,8 @@ type destination struct {
 	awaitOutage bool
 	reports     bool // the task has a reporter of bad records
 
+	hasContentType bool
+
 	json    *format.JSON // owned by Encode, as is keyText
 	keyText []byte
 }
@@ -58,11 +62,15 @@ func (d *destination) Encode(_ context.Context, r *data.Record, item *batch.Item
 	case kind == data.KindStruct, kind == data.KindMap:
 		item.Body, err = d.json.Append(item.Body, r.ValueSchema, r.Value)
 	case r.Value.IsNull():
-		err = data.Errorf("the record is a tombstone, which has no body to post. To skip tombstones, add the " +
-			"transform Filter with the predicate RecordIsTombstone")
+		const hint = ". To skip tombstones, add the transform Filter with the predicate RecordIsTombstone"
+		err = advice.Hinted(data.Errorf("the record is a tombstone, which has no body to post"+hint), hint,
+			advice.BadRecord, advice.Edit("To skip tombstones, add the transform Filter with the predicate "+
+				"RecordIsTombstone.", "transforms"))
 	default:
-		err = data.Errorf("the value is not a string, bytes, a struct or a map. To post it unchanged, set " +
-			"value.converter to ByteArrayConverter")
+		const hint = ". To post it unchanged, set value.converter to ByteArrayConverter"
+		err = advice.Hinted(data.Errorf("the value is not a string, bytes, a struct or a map"+hint), hint,
+			advice.BadRecord, advice.Set("To post values unchanged, set value.converter to ByteArrayConverter.",
+				"value.converter", "org.apache.kafka.connect.converters.ByteArrayConverter"))
 	}
 	if err != nil {
 		return d.badRecord(err)
@@ -99,13 +107,7 @@ func (d *destination) badRecord(err error) batch.Result {
 
 // Send implements [batch.Destination].
 func (d *destination) Send(ctx context.Context, req *batch.Request) batch.Result {
-	r := httpclient.Request{Method: http.MethodPost, URL: d.endpoint.url, Body: req.Bodies()}
-	if f := d.batch; f != nil {
-		if len(f.separator) > 0 {
-			r.Body[0] = r.Body[0][len(f.separator):]
-		}
-		r.Body = slices.Concat([][]byte{f.prefix}, r.Body, [][]byte{f.suffix})
-	}
+	r := httpclient.Request{Method: http.MethodPost, URL: d.endpoint.url, Body: d.body(req)}
 	if d.idempotency != "" {
 		r.Header = http.Header{}
 		r.Header.Set(d.idempotency, d.idempotencyKey(req))
@@ -115,6 +117,18 @@ func (d *destination) Send(ctx context.Context, req *batch.Request) batch.Result
 		return batch.Result{}
 	}
 	return d.failed(req, err)
+}
+
+// body returns the parts of a request's body.
+func (d *destination) body(req *batch.Request) [][]byte {
+	parts, f := req.Bodies(), d.batch
+	if f == nil {
+		return parts
+	}
+	if len(f.separator) > 0 {
+		parts[0] = parts[0][len(f.separator):]
+	}
+	return slices.Concat([][]byte{f.prefix}, parts, [][]byte{f.suffix})
 }
 
 // idempotencyKey identifies the records of a request. A replayed dead-letter record gets a new key, because a server
@@ -133,6 +147,9 @@ func (d *destination) failed(req *batch.Request, err error) batch.Result {
 	status, outage := httpclient.Status(err), httpclient.IsOutage(err)
 	aboutRecords := status == http.StatusBadRequest || status == http.StatusRequestEntityTooLarge ||
 		status == http.StatusUnprocessableEntity
+	if a := d.refusalAdvice(status, req); a.Cause != "" {
+		err = a.Attach(err)
+	}
 	switch {
 	case outage && d.awaitOutage:
 		return batch.Result{Outcome: batch.Again, Err: err, After: httpclient.RetryAfter(err)}
@@ -151,7 +168,7 @@ func (d *destination) failed(req *batch.Request, err error) batch.Result {
 	var refusal error = &connectors.Error{JavaClass: connectors.ConnectException, Class: connectors.Crash,
 		Msg: err.Error()}
 	if status/100 == 4 && !outage {
-		refusal = data.Errorf("%v", err)
+		refusal = advice.Of(err).Attach(data.Errorf("%v", err))
 	} else if a := advice.Of(err); a.Cause != "" {
 		refusal = advice.With(refusal, a.Cause, advice.Set("Let the task wait until the server is back.",
 			outageSetting, "wait"))
@@ -160,6 +177,29 @@ func (d *destination) failed(req *batch.Request, err error) batch.Result {
 		return d.badRecord(refusal)
 	}
 	return batch.Result{Outcome: batch.Fail, Err: refusal}
+}
+
+// refusalAdvice returns the settings that a status points to. It is zero for most statuses.
+func (d *destination) refusalAdvice(status int, req *batch.Request) advice.Advice {
+	switch {
+	case status == http.StatusUnsupportedMediaType:
+		cure := advice.Edit("Set "+contentTypeSetting+" to a media type that the server accepts.", contentTypeSetting)
+		if !d.hasContentType && d.sendsJSON(req) {
+			cure = advice.Set("The request is JSON and has no Content-Type: set "+contentTypeSetting+
+				"=application/json.", contentTypeSetting, "application/json")
+		}
+		return advice.Advice{Cause: advice.Configuration, Cures: []advice.Cure{cure}}
+	case status == http.StatusRequestEntityTooLarge && len(req.Items) > 1:
+		return advice.Advice{Cause: advice.Configuration, Cures: []advice.Cure{
+			advice.Edit("Send smaller requests: lower "+batchSizeSetting+".", batchSizeSetting)}}
+	}
+	return advice.Advice{}
+}
+
+// sendsJSON reports whether the body of a request is one JSON object or array.
+func (d *destination) sendsJSON(req *batch.Request) bool {
+	body := bytes.TrimSpace(bytes.Join(d.body(req), nil))
+	return len(body) > 0 && (body[0] == '{' || body[0] == '[') && json.Valid(body)
 }
 
 // aboutSettings reports whether a status would be the same for every record, because URL and method are fixed.

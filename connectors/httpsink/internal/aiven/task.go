@@ -40,6 +40,8 @@ func (t *task) Start(_ context.Context, tc connectors.SinkTaskContext, config ma
 		pause:       time.Duration(v.Int(backoffSetting)) * time.Millisecond,
 		awaitOutage: hasValue(v, outageSetting, "wait"),
 		idempotency: v.String(idempotencySetting),
+
+		hasContentType: headers(v).Get("Content-Type") != "",
 	}
 	o := batch.Options{MaxItems: 1, MaxInFlight: v.Int(inFlightSetting), Backoff: d.pause,
 		QuietRetries: min(d.retries, 1), FlushTimeout: flushTimeout}

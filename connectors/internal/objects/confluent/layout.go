@@ -105,8 +105,9 @@ func (t *rotation) Route(r *data.Record, clock int64) (route engine.Route, err e
 	default:
 		return route, engine.Fatal(advice.With(
 			data.Errorf("the record is a tombstone, and behavior.on.null.values is fail"), advice.BadRecord,
-			advice.Edit("Set behavior.on.null.values to write, or to ignore if deletions need not be archived.",
-				"behavior.on.null.values")))
+			advice.Set("To archive tombstones, set behavior.on.null.values=write.", "behavior.on.null.values", "write"),
+			advice.Set("If deletions need not be archived, set behavior.on.null.values=ignore.",
+				"behavior.on.null.values", "ignore")))
 	}
 	if t.scratch = b; string(b) != t.group {
 		t.group = t.groups.Intern(b)

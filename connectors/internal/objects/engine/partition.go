@@ -369,9 +369,7 @@ func (t *task) reject(ctx context.Context, r *data.Record, skipped bool, cause e
 	if advice.Of(cause).Cause != "" {
 		return badRecord(r, cause)
 	}
-	return advice.With(badRecord(r, cause), advice.BadRecord, advice.Edit("To skip such records and keep them in a "+
-		"topic, set errors.tolerance=all and name a dead letter queue.",
-		"errors.tolerance", "errors.deadletterqueue.topic.name"))
+	return advice.With(badRecord(r, cause), advice.BadRecord)
 }
 
 func badRecord(r *data.Record, cause error) error {

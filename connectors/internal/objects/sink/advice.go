@@ -13,7 +13,5 @@ func Unsuited(err error, settings ...string) error {
 		return nil
 	}
 	return advice.With(err, advice.BadRecord,
-		advice.Edit("If other records look like this one, change "+strings.Join(settings, " or ")+".", settings...),
-		advice.Edit("If it is an exception, set errors.tolerance=all and name a dead letter queue.",
-			"errors.tolerance", "errors.deadletterqueue.topic.name"))
+		advice.Edit("If other records look like this one, change "+strings.Join(settings, " or ")+".", settings...))
 }

@@ -1,12 +1,13 @@
 package sink
 
 import (
-	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors/internal/database"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // adapt returns a copy of a layout whose columns convert their values for the column types of a table. The table
@@ -141,20 +142,24 @@ func (c *Config) adaptNested(col *column) error {
 	case col.kind == data.KindArray && c.Server.Kind == database.PostgreSQL:
 		return c.adaptArray(col, innermost(col.schema))
 	}
-	return errors.New(c.nestedProblem(col))
+	return c.nestedProblem(col, fmt.Errorf)
 }
 
-// nestedProblem explains why an array, a map or a struct has no column.
-func (c *Config) nestedProblem(col *column) string {
-	cures := []string{"write it to a JSON column"}
+// nestedProblem explains why an array, a map or a struct has no column, in an error that errorf creates.
+func (c *Config) nestedProblem(col *column, errorf func(format string, args ...any) error) error {
+	var r remedy
+	add := func(hint string, cure advice.Cure) { r = fix(r.hint+hint, append(r.cures, cure)...) }
+	add("; write it to a JSON column", advice.Outside("Give the table a JSON column for the field."))
 	if c.Confluent {
-		cures = append(cures, "set sql.complex.types.enable=true to store it as JSON")
+		add(", set sql.complex.types.enable=true to store it as JSON",
+			advice.Set("To store the field as JSON, set sql.complex.types.enable=true.", "sql.complex.types.enable", "true"))
 	}
 	if col.kind == data.KindStruct {
-		cures = append(cures, "split it with the Flatten transform")
+		add(", split it with the Flatten transform", advice.Edit("Split the field with the Flatten transform.", "transforms"))
 	}
-	return "the field " + col.name + " is of type " + strings.ToLower(col.schema.Type().String()) + "; " +
-		strings.Join(cures, ", ") + ", or leave it out with fields.whitelist"
+	add(", or leave it out with fields.whitelist", leaveOut)
+	err := errorf("the field %s is of type %s%s", col.name, strings.ToLower(col.schema.Type().String()), r.hint)
+	return advice.Hinted(err, r.hint, advice.BadRecord, r.cures...)
 }
 
 // innermost returns the schema of the elements of an array with any number of dimensions.
@@ -173,7 +178,7 @@ func (c *Config) adaptArray(col *column, elements *data.Schema) error {
 	}
 	elem := &column{name: col.name, schema: elements, kind: kindOf(elements)}
 	if elem.kind == data.KindArray {
-		return errors.New(c.nestedProblem(col))
+		return c.nestedProblem(col, fmt.Errorf)
 	}
 	if err := c.adaptColumn(elem, to); err != nil {
 		return err

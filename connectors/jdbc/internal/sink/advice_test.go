@@ -22,7 +22,7 @@ func TestCauseOfAFailedStatement(t *testing.T) {
 func TestCauseOfARetriedRow(t *testing.T) {
 	row := &connectors.Error{Class: connectors.Poison, Msg: "too long"}
 	for err, want := range map[error]advice.Cause{
-		row: advice.BadRecord, adviseMissingColumns(row, true): advice.SchemaMismatch,
+		row: advice.BadRecord, missingColumns("", true).refusal(advice.SchemaMismatch, "no column"): advice.SchemaMismatch,
 		&connectors.Error{Msg: "no row is at fault"}: "",
 	} {
 		if got := advice.Of(connectors.Retriable(adviseRefusedRow(err))).Cause; got != want {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // blame finds the column for whose value PostgreSQL refuses a row, which it does not
@@ -83,8 +84,10 @@ func (t *Task) describe(d *target, rec *data.Record, column string, cause error)
 	if field != nil {
 		text += ", column " + field.to.name + " of type " + field.to.typ
 	}
-	text += ": " + databaseText(cause) + t.c.advice(field, cause)
-	return &connectors.Error{JavaClass: connectors.ConnectException, Class: connectors.Poison, Msg: text}
+	r := t.c.rowRemedy(field, cause)
+	text += ": " + databaseText(cause) + r.hint
+	return advice.Hinted(&connectors.Error{JavaClass: connectors.ConnectException, Class: connectors.Poison, Msg: text},
+		r.hint, advice.BadRecord, r.cures...)
 }
 
 // fieldColumn is a field with the table's column that it is written to.
@@ -113,8 +116,8 @@ func namedField(tab *table, l *layout, name string, cause error) *fieldColumn {
 	return nil
 }
 
-// advice names the setting with which a row would be accepted. field is nil if the column at fault is unknown.
-func (c *Config) advice(field *fieldColumn, cause error) string {
+// rowRemedy names the setting with which a row would be accepted. field is nil if the column at fault is unknown.
+func (c *Config) rowRemedy(field *fieldColumn, cause error) remedy {
 	var pg *pgconn.PgError
 	var my *mysql.MySQLError
 	var embedded *sqlite.Error
@@ -122,26 +125,40 @@ func (c *Config) advice(field *fieldColumn, cause error) string {
 	duplicate := errors.As(cause, &pg) && pg.Code == "23505" || errors.As(cause, &my) && my.Number == 1062 ||
 		errors.As(cause, &embedded) && embedded.Code() == lite.SQLITE_CONSTRAINT_PRIMARYKEY ||
 		errors.As(cause, &ms) && ms.Number == 2627
+	noValue := pg != nil && pg.Code == "23502" || my != nil && (my.Number == 1048 || my.Number == 1364) ||
+		embedded != nil && embedded.Code() == lite.SQLITE_CONSTRAINT_NOTNULL || ms.Number == 515
 	switch {
 	case duplicate && c.Mode == "upsert":
-		return "; pk.fields must name the columns by which a row is replaced"
+		return fix("; pk.fields must name the columns by which a row is replaced", editKey)
 	case duplicate && c.Mode != "update" && c.Key == "none":
-		return "; insert.mode=upsert, with pk.mode and pk.fields, replaces the existing row"
+		return fix("; insert.mode=upsert, with pk.mode and pk.fields, replaces the existing row",
+			advice.Edit("To replace the existing row, use the insert.mode upsert, and name the key with pk.mode and "+
+				"pk.fields.", "insert.mode", "pk.mode", "pk.fields"))
 	case duplicate && c.Mode != "update":
-		return "; insert.mode=upsert replaces the existing row"
+		return fix("; insert.mode=upsert replaces the existing row",
+			advice.Set("To replace the existing row, set insert.mode=upsert.", "insert.mode", "upsert"))
+	case noValue:
+		return fix("", advice.Outside("If the records have no value for the column, give it a default or allow NULL."),
+			advice.Edit("Supply the value with the InsertField transform.", "transforms"))
 	case field == nil || field.from.schema == untyped || field.from.time() != data.NotLogical || pg == nil && my == nil:
-		return ""
+		return remedy{}
 	}
 	kind, mismatch := field.from.kind, pg != nil && pg.Code == "42804"
 	switch toTime := c.sqlTypeOf(field.to).time() != data.NotLogical; {
 	case toTime && debeziumReader(field.from.schema) != nil:
-		return ""
+		return remedy{}
 	case kind == data.KindString && mismatch && !c.Server.Values.UntypedText:
-		return "; with stringtype=unspecified in connection.url, PostgreSQL parses a string as the column's type"
+		// Not a Set cure: its value would be the URL, which may hold a password.
+		return fix("; with stringtype=unspecified in connection.url, PostgreSQL parses a string as the column's type",
+			advice.Edit("Add the parameter stringtype=unspecified to connection.url, so that PostgreSQL parses a "+
+				"string as the column's type.", "connection.url"))
 	case toTime:
-		return "; the field is " + describeKind(kind) + ", not a time: " + c.timeCure()
+		return fix("; the field is "+describeKind(kind)+", not a time: "+c.timeCure(),
+			advice.Edit("The field is "+describeKind(kind)+", not a time: "+c.timeCure()+".", "transforms"))
 	case mismatch:
-		return "; the field is " + describeKind(kind) + ": change the column's type, or the field's with the Cast transform"
+		return fix("; the field is "+describeKind(kind)+": change the column's type, or the field's with the Cast transform",
+			advice.Edit("The field is "+describeKind(kind)+": change its type with the Cast transform.", "transforms"),
+			advice.Outside("Change the column's type."))
 	}
-	return ""
+	return remedy{}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/troupeio/troupe/connectors/internal/database"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // fit creates or extends a table for records with a plan. misfit says why it can't take
@@ -50,11 +51,13 @@ func (t *Task) fit(ctx context.Context, d *target, p plan) (misfit, err error) {
 // create creates the missing table of a target, if the settings and the records allow it.
 func (t *Task) create(ctx context.Context, d *target, l *layout) error {
 	if i := slices.IndexFunc(l.columns, func(c *column) bool { return c.schema == untyped }); i >= 0 {
-		return adviseMissingTable(refusal("the table %s does not exist, and auto.create cannot create it: %s",
-			shown(d.name), noSchemaCure(l.columns[i], "table")), false)
+		return missingTable("", false).refusal(advice.NotFound,
+			"the table %s does not exist, and auto.create cannot create it: %s", shown(d.name),
+			noSchemaCure(l.columns[i], "table"))
 	}
 	if !t.c.AutoCreate {
-		return adviseMissingTable(refusal("the table %s does not exist; %s", shown(d.name), noTableCure(d.name)), true)
+		return missingTable("; "+noTableCure(d.name), true).refusal(advice.NotFound, "the table %s does not exist",
+			shown(d.name))
 	}
 	dialect, err := t.dialect(ctx, d.name)
 	if err != nil {
@@ -89,33 +92,42 @@ func noSchemaCure(col *column, what string) string {
 func (c *Config) cannotAdd(table database.Name, missing []*column) error {
 	names := columnNames(missing)
 	lacks := "the table " + shown(table) + " has no column for the fields " + list(names)
-	const skip = "fields.whitelist leaves fields out"
+	const skip = "; fields.whitelist leaves fields out"
 	first := missing[0]
 	switch {
 	case first.schema == untyped && slices.Contains(names, "schema") && slices.Contains(names, "payload"):
-		return refusal("%s: the JSON contains its schema, so set schemas.enable=true on the converter", lacks)
+		return fix(", so set schemas.enable=true on the converter", advice.Set("Let the converter read the schema: set "+
+			"value.converter.schemas.enable=true.", "value.converter", jsonConverter, "value.converter.schemas.enable",
+			"true")).refusal(advice.WrongFormat, "%s: the JSON contains its schema", lacks)
 	case first.from == wholeValue && !c.AutoEvolve:
-		return refusal("%s: the record's value is a single string; if it is JSON, "+
-			"use JsonConverter with value.converter.schemas.enable=false, or else set string.output.value.column.name", lacks)
+		return fix("; if it is JSON, use JsonConverter with value.converter.schemas.enable=false, or else set "+
+			"string.output.value.column.name",
+			advice.Set("If the value is JSON, read it with JsonConverter and value.converter.schemas.enable=false.",
+				"value.converter", jsonConverter, "value.converter.schemas.enable", "false"),
+			advice.Edit("Otherwise name its column in string.output.value.column.name.", "string.output.value.column.name"),
+		).refusal(advice.WrongFormat, "%s: the record's value is a single string", lacks)
 	}
 	for _, col := range missing {
 		switch {
 		case col.schema == untyped:
-			return adviseMissingColumns(refusal("%s, and auto.evolve cannot add one: %s; %s",
-				lacks, noSchemaCure(col, "column"), skip), false)
+			return missingColumns(skip, false).refusal(advice.SchemaMismatch, "%s, and auto.evolve cannot add one: %s",
+				lacks, noSchemaCure(col, "column"))
 		case col.key && col.schema.Default().IsNull():
-			return refusal("%s; auto.evolve cannot add %s, which is part of the primary key: check pk.mode and pk.fields",
-				lacks, col.name)
+			return fix(": check pk.mode and pk.fields", editKey).refusal(advice.SchemaMismatch,
+				"%s; auto.evolve cannot add %s, which is part of the primary key", lacks, col.name)
 		case !col.optional() && col.schema.Default().IsNull():
-			return adviseMissingColumns(refusal("%s; auto.evolve cannot add %s, which is required and has no default "+
-				"value: add the column yourself; %s", lacks, col.name, skip), false)
+			return missingColumns(": add the column yourself"+skip, false).refusal(advice.SchemaMismatch,
+				"%s; auto.evolve cannot add %s, which is required and has no default value", lacks, col.name)
 		}
 	}
 	if !c.AutoEvolve {
-		return adviseMissingColumns(refusal("%s; add the columns or set auto.evolve=true; %s", lacks, skip), true)
+		return missingColumns("; add the columns or set auto.evolve=true"+skip, true).refusal(advice.SchemaMismatch,
+			"%s", lacks)
 	}
 	return nil
 }
+
+const jsonConverter = "org.apache.kafka.connect.json.JsonConverter"
 
 // define changes a table and looks what has become of it.
 func (t *Task) define(ctx context.Context, d *target, statements ...string) error {

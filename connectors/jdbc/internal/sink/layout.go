@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // origin says where in a record the value of a column is.
@@ -219,8 +220,10 @@ func (c *Config) keyColumns(l *layout, key, value *data.Schema) error {
 	case "record_key":
 		switch {
 		case key == nil:
-			return unfit("it has no key, which pk.mode=record_key needs; to take the primary key from the value, " +
-				"set pk.mode=record_value and pk.fields")
+			return fix("; to take the primary key from the value, set pk.mode=record_value and pk.fields",
+				advice.Cure{Text: "To take the primary key from the value, set pk.mode=record_value and pk.fields.",
+					Action: advice.ActionEdit, Settings: map[string]string{"pk.mode": "record_value"},
+					Edit: []string{"pk.fields"}}).unfit("it has no key, which pk.mode=record_key needs")
 		case key.Type() == data.Struct:
 			return fields("key", key, keyField)
 		case !key.Type().IsPrimitive():

@@ -42,7 +42,7 @@ func (s *mySQL) literal(col *column) (encoder, error) {
 	case data.KindBytes:
 		return func(b []byte, v data.Value) ([]byte, error) { return s.text(append(b, "_binary"...), v.Bytes()), nil }, nil
 	}
-	return nil, unfit("%s", s.c.nestedProblem(col))
+	return nil, s.c.nestedProblem(col, unfit)
 }
 
 var errNotFinite = errors.New("the value is NaN or infinite, which this database cannot store")

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupeio/troupe/connectors/internal/database"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // tableName is the name of the table that the records of a topic go to.
@@ -26,11 +27,12 @@ func (c *Config) tableName(topic string) (database.Name, error) {
 	}
 	name, err := c.Server.Kind.ParseName(text)
 	if err != nil {
-		return name, refusal("finding the table of the topic %s by table.name.format: %w; %s", topic, err, renameCure)
+		return name, rename.refusal(advice.Configuration, "finding the table of the topic %s by table.name.format: %w",
+			topic, err)
 	}
 	for _, part := range [...]string{name.Catalog, name.Schema, name.Table} {
 		if err := c.checkName(part); err != nil {
-			return name, refusal("the table name %q for the topic %q %v; %s", part, topic, err, renameCure)
+			return name, rename.refusal(advice.Configuration, "the table name %q for the topic %q %v", part, topic, err)
 		}
 	}
 	return name, nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors/internal/database"
 	pgdriver "github.com/troupeio/troupe/connectors/internal/database/postgres"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // postgres is a session with PostgreSQL. It speaks the protocol's own forms of values:
@@ -125,8 +126,8 @@ WHERE c.oid = to_regclass($1) ORDER BY a.attnum`
 
 func (p *postgres) table(ctx context.Context, name database.Name) (*table, error) {
 	if name.Catalog != "" && name.Catalog != p.c.Server.Database {
-		return nil, refusal("the name %s has three parts, and the first is not the database of connection.url; %s",
-			shown(name), renameCure)
+		return nil, rename.refusal(advice.Configuration,
+			"the name %s has three parts, and the first is not the database of connection.url", shown(name))
 	}
 	found := database.Name{Schema: p.c.fold(name.Schema), Table: p.c.fold(name.Table)}
 	res := p.conn.PgConn().ExecParams(ctx, describeTable, [][]byte{[]byte(found.Quoted(database.PostgreSQL))}, nil, nil, nil)

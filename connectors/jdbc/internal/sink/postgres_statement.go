@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // postgresStatement writes several rows by COPY, or by a statement that reads them from arrays. It writes a single
@@ -148,13 +149,15 @@ func (s *postgresStatement) text(t *table, remove, multi bool) string {
 }
 
 func errNoKey(t *table) error {
-	return refusal("insert.mode=upsert needs a key to find the rows of the table %s: set pk.mode and pk.fields",
-		shown(t.name))
+	return fix(": set pk.mode and pk.fields", editKey).refusal(advice.Configuration,
+		"insert.mode=upsert needs a key to find the rows of the table %s", shown(t.name))
 }
 
 func errNothingToSet(t *table) error {
-	return refusal("insert.mode=update has nothing to set in the table %s, because all fields belong to the key; "+
-		"check pk.fields and fields.whitelist", shown(t.name))
+	return fix("; check pk.fields and fields.whitelist",
+		advice.Edit("Correct pk.fields or fields.whitelist.", "pk.fields", "fields.whitelist"),
+	).refusal(advice.Configuration,
+		"insert.mode=update has nothing to set in the table %s, because all fields belong to the key", shown(t.name))
 }
 
 func (s *postgresStatement) run(ctx context.Context, records []*data.Record) (n int64, err error) {

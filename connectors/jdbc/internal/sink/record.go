@@ -12,9 +12,12 @@ import (
 func (t *Task) plan(d *target, r *data.Record) (plan, error) {
 	gone := r.Value.IsNull()
 	if gone && (!t.c.Deletes || t.c.Key == "none" || t.c.Key == "record_value") {
-		return plan{}, unfit("record %s has no value (it is a tombstone): to delete the row of its key from the table %s, "+
-			"set delete.enabled=true and pk.mode=record_key; to skip tombstones, use the Filter transform "+
-			"with the RecordIsTombstone predicate", place(r), shown(d.name))
+		return plan{}, fix(": to delete the row of its key from the table "+shown(d.name)+", set delete.enabled=true and "+
+			"pk.mode=record_key; to skip tombstones, use the Filter transform with the RecordIsTombstone predicate",
+			advice.Set("If the record's key is the table's key, delete its row: set delete.enabled=true and "+
+				"pk.mode=record_key.", "delete.enabled", "true", "pk.mode", "record_key"),
+			advice.Edit("To skip tombstones, add the Filter transform with the RecordIsTombstone predicate.", "transforms"),
+		).unfit("record %s has no value (it is a tombstone)", place(r))
 	}
 	l, err := t.layoutOf(d, r)
 	if err != nil {
@@ -26,9 +29,8 @@ func (t *Task) plan(d *target, r *data.Record) (plan, error) {
 // aboutRecord names the record in an error about it, and keeps the error's class. It is one message, because the
 // exception.message header of a dead letter leaves out the cause.
 func aboutRecord(r *data.Record, err error) error {
-	a := advice.Of(err)
-	return advice.With(connectors.Errorf("%w", &connectors.Error{JavaClass: connectors.JavaClass(err),
-		Class: connectors.ClassOf(err), Msg: "record " + place(r) + ": " + err.Error()}), a.Cause, a.Cures...)
+	return advice.Of(err).Attach(connectors.Errorf("%w", &connectors.Error{JavaClass: connectors.JavaClass(err),
+		Class: connectors.ClassOf(err), Msg: "record " + place(r) + ": " + err.Error()}))
 }
 
 func (t *Task) layoutOf(d *target, r *data.Record) (l *layout, err error) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
 )
 
@@ -56,7 +57,10 @@ func TestTextWithoutTypeIsExplained(t *testing.T) {
 	task := start(t, newWorker(t), aiven, to(s, "max.retries", "0"))
 	err := task.Put(t.Context(), []data.Record{rec(data.NewStructSchema().Field("a", data.StringSchema).MustBuild(), data.OfString("10.0.0.1"))})
 	if err == nil || !strings.Contains(err.Error(), "stringtype=unspecified") {
-		t.Errorf("got %v", err)
+		t.Fatalf("got %v", err)
+	}
+	if a := advice.Of(err); a.Cures[0].Edit[0] != "connection.url" || strings.Contains(a.Short(err.Error()), "stringtype") {
+		t.Errorf("the advice is %+v", a)
 	}
 }
 

@@ -72,7 +72,7 @@ func (s *sqlServer) parameter(col *column, target *tableColumn) (sqlServerParame
 	case kind == data.KindBytes:
 		p.typ, p.bind = "varbinary(max)", func(v data.Value) (any, error) { return v.Bytes(), nil }
 	default:
-		return p, unfit("%s", s.c.nestedProblem(col))
+		return p, s.c.nestedProblem(col, unfit)
 	}
 	return p, nil
 }

@@ -1,7 +1,6 @@
 package sink
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
@@ -49,7 +48,7 @@ func (c *Config) columnType(col *column) (string, error) {
 	case c.ComplexTypes && !col.key && (isNested(col.kind) || isJSON(s)):
 		return jsonType(kind), nil
 	case isNested(col.kind):
-		return "", errors.New(c.nestedProblem(col))
+		return "", c.nestedProblem(col, fmt.Errorf)
 	}
 	return columnTypes[kind][s.Type()], nil
 }

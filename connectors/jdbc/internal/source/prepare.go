@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/database"
+	"github.com/troupeio/troupe/internal/advice"
 )
 
 // settingError is a configuration error that names a setting.
@@ -195,8 +196,10 @@ func (r *reader) noColumn(setting, name string) error {
 }
 
 func (r *reader) nullable(setting, names string) error {
-	return settingError(setting, "%s of %s is nullable, and rows with null would never be read. "+
-		"Make it NOT NULL, or set validate.non.null=false", names, r.what)
+	const hint = ". Make it NOT NULL, or set validate.non.null=false"
+	err := settingError(setting, "%s of %s is nullable, and rows with null would never be read"+hint, names, r.what)
+	return advice.Hinted(err, hint, advice.Configuration, advice.Outside("Make the column NOT NULL."),
+		advice.Set("If the column never holds NULL, set validate.non.null=false.", "validate.non.null", "false"))
 }
 
 // fieldOf returns the field of a column, in other letters if need be, or −1.

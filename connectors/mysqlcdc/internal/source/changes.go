@@ -76,8 +76,8 @@ func (s *stream) undecodable(m *mapped, e *binlog.Event, cause error) error {
 func (s *stream) incomplete(what, setting string) error {
 	const mode = "event.processing.failure.handling.mode"
 	return advice.With(data.Errorf("%s (in the binlog after %s)", what, s.tx.Start.Position), advice.ServerSetting,
-		advice.Edit("Make all sessions use "+setting+". Then skip this change with "+mode+"=warn, and take an "+
-			"incremental snapshot of the table.", mode))
+		advice.Set("Make all sessions use "+setting+". Then skip this change with "+mode+"=warn, and take an "+
+			"incremental snapshot of the table.", mode, "warn"))
 }
 
 // resolve finds the definition that a table map stands for.

@@ -126,8 +126,8 @@ func diverged(detail string) error {
 }
 
 func lostPosition(text string, more ...advice.Cure) error {
-	cures := []advice.Cure{advice.Edit("Take a new snapshot with snapshot.mode=when_needed. Rows that were deleted "+
-		"meanwhile get no delete record.", "snapshot.mode")}
-	return advice.With(connectors.ConfigError("%s. A new snapshot is needed: set snapshot.mode=when_needed, or reset the "+
-		"connector's offsets", text), advice.LostPosition, append(cures, more...)...)
+	const hint = ". A new snapshot is needed: set snapshot.mode=when_needed, or reset the connector's offsets"
+	cures := []advice.Cure{advice.Set("Take a new snapshot with snapshot.mode=when_needed. Rows that were deleted "+
+		"meanwhile get no delete record.", "snapshot.mode", "when_needed")}
+	return advice.Hinted(connectors.ConfigError("%s"+hint, text), hint, advice.LostPosition, append(cures, more...)...)
 }

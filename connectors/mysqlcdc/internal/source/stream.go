@@ -2,7 +2,6 @@ package source
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"strings"
 
@@ -218,7 +217,7 @@ func (s *stream) Unreadable(cause error) error {
 	case "fail":
 		return advice.With(err, advice.BadRecord,
 			advice.Restart("Reset the connector's offsets and restart it, so that it takes a new snapshot."),
-			advice.Edit(fmt.Sprintf("Or accept the loss with %s=warn, and snapshot the affected tables.", setting), setting))
+			advice.Set("Or accept the loss with "+setting+"=warn, and snapshot the affected tables.", setting, "warn"))
 	case "warn":
 		seldom.Log(s.run.Log, slog.LevelWarn, "skipped an event, as "+setting+" allows", "err", err)
 	}

@@ -122,8 +122,8 @@ func (c *Catalog) Relation(ctx context.Context, q Querier, r pgoutput.Relation) 
 	if generated != "" {
 		cure := advice.Edit("Set message.key.columns to columns that identify a row and are not generated, or "+
 			"exclude the table.", "message.key.columns", "table.exclude.list")
-		return nil, advice.With(connectors.ConfigError("the server does not stream the generated key column %s, so "+
-			"different rows would share a key. %s", generated, cure.Text), advice.Configuration, cure)
+		return nil, advice.Hinted(connectors.ConfigError("the server does not stream the generated key column %s, so "+
+			"different rows would share a key. %s", generated, cure.Text), ". "+cure.Text, advice.Configuration, cure)
 	}
 	if _, logged := c.keyless.LoadOrStore(r.OID, true); !logged {
 		c.run.Log.Warn("the table's records have no key; message.key.columns can name one", "table", t.id.String(),

@@ -211,9 +211,9 @@ func (t *Table) checkOldKey(c *cdc.Change, old []pgoutput.Cell) error {
 		case c.Op == cdc.Update:
 			c.Before, c.KeyUnknown = nil, true
 		case t.attributes[i].notNull && !t.catalog.run.Settings.Skips(cdc.Delete):
-			return advice.With(data.Errorf("a delete from %s lacks the key column %s, which is not part of its "+
-				"replica identity, or of its partition's; set message.key.columns to the identity's columns", t.id,
-				t.attributes[i].name),
+			const hint = "; set message.key.columns to the identity's columns"
+			return advice.Hinted(data.Errorf("a delete from %s lacks the key column %s, which is not part of its "+
+				"replica identity, or of its partition's"+hint, t.id, t.attributes[i].name), hint,
 				advice.Configuration, advice.Edit("Use the columns of the replica identity as the key. To keep the "+
 					"present key for later deletes, set the table's REPLICA IDENTITY to FULL.", "message.key.columns"))
 		}

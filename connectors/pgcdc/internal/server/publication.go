@@ -61,7 +61,7 @@ func refusal(err error, statement, setting string) error {
 			statement = strings.ToValidUTF8(statement[:500], "") + " ..."
 		}
 		cure := advice.Restart("Run this on the primary as a user with the privilege: " + statement)
-		return advice.With(fmt.Errorf("%w. %s", err, cure.Text), advice.Permission, cure,
+		return advice.Hinted(fmt.Errorf("%w. %s", err, cure.Text), ". "+cure.Text, advice.Permission, cure,
 			advice.Edit("Or change "+setting+".", setting))
 	}
 	return err

@@ -125,9 +125,10 @@ func (s *Server) CheckSlot(slot Slot) error {
 			s.Database), advice.Configuration, rename)
 	case slot.plugin != "pgoutput":
 		return Fatal(fmt.Sprintf("The slot %s uses the plugin %s, but Troupe's connector reads only pgoutput",
-			s.SlotName, slot.plugin), advice.Configuration, advice.Outside("To keep the slot, install Debezium's "+
-			"jar and set troupe.plugin.prefer=jar. Otherwise drop the slot and reset the connector's offsets, which "+
-			"takes a new snapshot."))
+			s.SlotName, slot.plugin), advice.Configuration,
+			advice.Set("To keep the slot, install Debezium's jar and set troupe.plugin.prefer=jar.",
+				"troupe.plugin.prefer", "jar"),
+			advice.Outside("Otherwise drop the slot and reset the connector's offsets, which takes a new snapshot."))
 	}
 	return nil
 }

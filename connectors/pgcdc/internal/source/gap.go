@@ -123,14 +123,13 @@ func (s *session) cures(gap position.Gap) []advice.Cure {
 	case position.SlotMissing:
 		cures = append(cures, advice.Edit("If slot.name was changed, change it back.", server.SlotSetting))
 	}
-	// Edit, not Set: neither way restores the lost changes, so the user must choose.
-	cures = append(cures, advice.Edit("To take a new snapshot, set snapshot.mode=when_needed; rows that were "+
-		"deleted in the gap remain in the topics.", "snapshot.mode"))
+	cures = append(cures, advice.Set("To take a new snapshot, set snapshot.mode=when_needed; rows that were "+
+		"deleted in the gap remain in the topics.", "snapshot.mode", "when_needed"))
 	first := "set"
 	if !s.slot.Exists || s.slot.Invalidated {
 		first = fmt.Sprintf("create the slot again with pg_create_logical_replication_slot('%s', 'pgoutput') and set",
 			s.server.SlotName)
 	}
-	return append(cures, advice.Edit(fmt.Sprintf("To continue without these changes, %s %s=trust_slot for one start.",
-		first, server.MismatchSetting), server.MismatchSetting))
+	return append(cures, advice.Set(fmt.Sprintf("To continue without these changes, %s %s=trust_slot for one start.",
+		first, server.MismatchSetting), server.MismatchSetting, "trust_slot"))
 }

@@ -119,17 +119,20 @@ func appendKey(dst []byte, key data.Value, use string) ([]byte, error) {
 }
 
 func keyError(key data.Value, use string) error {
-	problem := describe(key) + ", not a string or an integer"
-	cure := advice.Edit("Give each record a string or an integer as key, or set key.ignore=true.",
-		"key.converter", settings.KeyIgnoreKey)
+	problem, hint := describe(key)+", not a string or an integer", ""
+	cures := []advice.Cure{advice.Edit("Give each record a string or an integer as key.", "key.converter"),
+		advice.Set("If each record is a document of its own, set "+settings.KeyIgnoreKey+"=true.",
+			settings.KeyIgnoreKey, "true")}
 	switch key.Kind() {
 	case data.KindString:
 		problem = "empty or not valid UTF-8"
 	case data.KindStruct, data.KindMap:
-		problem = describe(key) + "; select one field with org.apache.kafka.connect.transforms.ExtractField$Key"
-		cure = advice.Edit("Add the transform ExtractField$Key with the field that identifies a record.", "transforms")
+		problem, hint = describe(key), "; select one field with org.apache.kafka.connect.transforms.ExtractField$Key"
+		cures = []advice.Cure{
+			advice.Edit("Add the transform ExtractField$Key with the field that identifies a record.", "transforms")}
 	}
-	return advice.With(data.Errorf("the key cannot be the %s: it is %s", use, problem), advice.BadRecord, cure)
+	return advice.Hinted(data.Errorf("the key cannot be the %s: it is %s%s", use, problem, hint), hint,
+		advice.BadRecord, cures...)
 }
 
 // describe names the kind of a value, but not its content.

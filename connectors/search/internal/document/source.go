@@ -96,11 +96,12 @@ func IsObject(v data.Value) bool { return v.Kind() == data.KindStruct || v.Kind(
 
 func valueError(v data.Value) error {
 	if v.Kind() == data.KindString || v.Kind() == data.KindBytes {
-		err := data.Errorf("the value is %s, not a JSON object; if it contains JSON, read it with JsonConverter and "+
-			"schemas.enable=false", describe(v))
-		return advice.With(err, advice.WrongFormat, advice.Edit("If the topic contains JSON, use JsonConverter with "+
-			"schemas.enable=false, and set schema.ignore=true.", "value.converter", "value.converter.schemas.enable",
-			settings.SchemaIgnoreKey))
+		const hint = "; if it contains JSON, read it with JsonConverter and schemas.enable=false"
+		err := data.Errorf("the value is %s, not a JSON object"+hint, describe(v))
+		return advice.Hinted(err, hint, advice.WrongFormat, advice.Set("If the topic contains JSON, use JsonConverter "+
+			"with schemas.enable=false, and set schema.ignore=true.",
+			"value.converter", "org.apache.kafka.connect.json.JsonConverter", "value.converter.schemas.enable", "false",
+			settings.SchemaIgnoreKey, "true"))
 	}
 	return advice.With(data.Errorf("the value is %s, not a JSON object", describe(v)), advice.BadRecord,
 		advice.Edit("Wrap the value with the transform HoistField$Value.", "transforms"))

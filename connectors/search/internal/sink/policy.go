@@ -85,7 +85,8 @@ func (p *policy) tombstone(r *data.Record) batch.Result {
 	case c.Tombstones == settings.Fail || c.Tombstones == "":
 		return p.apply(cmp.Or(c.Invalid, c.Tombstones), &p.invalidRecords, itemOf(r), advice.With(
 			data.Errorf("the record is a tombstone, and %s is fail", settings.NullValuesKey), advice.BadRecord,
-			advice.Edit("Set "+settings.NullValuesKey+" to delete or ignore.", settings.NullValuesKey)))
+			advice.Set("To delete the key's document, set "+settings.NullValuesKey+"=delete.", settings.NullValuesKey, "delete"),
+			advice.Set("To keep the document, set "+settings.NullValuesKey+"=ignore.", settings.NullValuesKey, "ignore")))
 	case c.Tombstones == settings.Ignore && c.Class == settings.Confluent && c.Tolerant && p.hasReporter:
 		return batch.Result{Outcome: batch.Report,
 			Err: data.Errorf("the record is a tombstone, and %s is ignore", settings.NullValuesKey)}

@@ -106,8 +106,9 @@ func (ts *targets) prepare(ctx context.Context, t *target, r *data.Record) error
 		}
 	}
 	if mapping == nil {
-		err := data.Errorf("the value has no schema to derive the mapping of %s from; set schema.ignore=true", t.Name)
-		return advice.With(err, advice.Configuration,
+		const hint = "; set schema.ignore=true"
+		err := data.Errorf("the value has no schema to derive the mapping of %s from"+hint, t.Name)
+		return advice.Hinted(err, hint, advice.Configuration,
 			advice.Set("Let the server derive the mapping from the documents.", settings.SchemaIgnoreKey, "true"))
 	}
 	return ts.putMapping(ctx, t, mapping)
