@@ -71,7 +71,7 @@ var converters = [][2]string{
 }
 
 // recordStage returns the part that failed on a record, or "" if several transforms are possible.
-func (f *Facts) recordStage(stage, class, text string) string {
+func (cfg configuration) recordStage(stage, class, text string) string {
 	for _, c := range converters {
 		if stage == c[0] {
 			return c[1]
@@ -85,24 +85,24 @@ func (f *Facts) recordStage(stage, class, text string) string {
 		return stageConnector
 	}
 	var candidates []string
-	for _, alias := range f.common().Transforms {
-		configured := f.setting("transforms." + alias + ".type")
+	for _, alias := range cfg.common().Transforms {
+		configured := cfg.setting("transforms." + alias + ".type")
 		if configured == class || strings.HasSuffix(class, "."+configured) {
 			candidates = append(candidates, "transforms."+alias)
 		}
 	}
-	if len(candidates) == 0 && len(f.common().Transforms) == 1 {
-		return "transforms." + f.common().Transforms[0]
+	if len(candidates) == 0 && len(cfg.common().Transforms) == 1 {
+		return "transforms." + cfg.common().Transforms[0]
 	}
 	if len(candidates) == 1 {
 		return candidates[0]
 	}
-	return f.namedTransform(text)
+	return cfg.namedTransform(text)
 }
 
 // namedTransform returns the transform that a text names, or "".
-func (f *Facts) namedTransform(text string) string {
-	for _, alias := range f.common().Transforms {
+func (cfg configuration) namedTransform(text string) string {
+	for _, alias := range cfg.common().Transforms {
 		if mentions(text, "transforms."+alias) || strings.Contains(text, "transforms."+alias+".") {
 			return "transforms." + alias
 		}
@@ -111,7 +111,7 @@ func (f *Facts) namedTransform(text string) string {
 }
 
 // textStage returns the part at fault for a problem that concerns no single record.
-func (f *Facts) textStage(cause advice.Cause, text string) string {
+func (cfg configuration) textStage(cause advice.Cause, text string) string {
 	switch cause {
 	case advice.Placement, advice.NodeUnreachable:
 		return ""
@@ -125,7 +125,7 @@ func (f *Facts) textStage(cause advice.Cause, text string) string {
 			return c[1]
 		}
 	}
-	if transform := f.namedTransform(text); transform != "" {
+	if transform := cfg.namedTransform(text); transform != "" {
 		return transform
 	}
 	switch lower := strings.ToLower(text); {

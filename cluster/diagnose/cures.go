@@ -36,14 +36,14 @@ func (f *Facts) ofProblem(health string, p problem) *cluster.Reason {
 		r.Cause = advice.Configuration
 	}
 	if r.Cause != advice.Throttled || !p.ownLimit() {
-		r.Stage = f.textStage(r.Cause, p.text+" "+p.advice.Text())
+		r.Stage = f.config().textStage(r.Cause, p.text+" "+p.advice.Text())
 	}
 	r.Cures = slices.Clone(p.advice.Cures)
 	switch {
 	case len(r.Cures) == 0:
 		r.Cures = f.generalCures(r.Cause, r.Stage, p.text)
 	case r.Cause == advice.BadRecord && f.Kind == "sink":
-		r.Cures = append(r.Cures, f.keepRecords()...)
+		r.Cures = append(r.Cures, f.config().keepRecords()...)
 	}
 	addRestart(r)
 	return r
@@ -71,7 +71,7 @@ func addRestart(r *cluster.Reason) {
 
 // generalCures returns the cures of a cause, with the connector's own settings.
 func (f *Facts) generalCures(cause advice.Cause, stage, text string) []advice.Cure {
-	named := f.namedSettings(text)
+	named := f.config().namedSettings(text)
 	// either offers to correct settings, if there are any, or else to fix something outside Troupe.
 	either := func(settings []string, outside string) []advice.Cure {
 		if len(settings) == 0 {
@@ -82,13 +82,13 @@ func (f *Facts) generalCures(cause advice.Cause, stage, text string) []advice.Cu
 	}
 	switch cause {
 	case advice.Authentication:
-		return either(f.settingsLike(loginSettings, stage), "Check that the server accepts these credentials.")
+		return either(f.config().settingsLike(loginSettings, stage), "Check that the server accepts these credentials.")
 	case advice.Permission:
 		return either(named, "Grant the missing permission.")
 	case advice.TLS:
-		return either(f.settingsLike(tlsSettings, stage), "Check the server's certificate and the trust store.")
+		return either(f.config().settingsLike(tlsSettings, stage), "Check the server's certificate and the trust store.")
 	case advice.Unreachable:
-		return either(f.settingsLike(addressSettings, stage), "Start the server, or fix the network path to it.")
+		return either(f.config().settingsLike(addressSettings, stage), "Start the server, or fix the network path to it.")
 	case advice.NotFound:
 		return either(named, "Create or restore the missing file, directory or table.")
 	case advice.NoMatch:
@@ -96,9 +96,9 @@ func (f *Facts) generalCures(cause advice.Cause, stage, text string) []advice.Cu
 	case advice.ServerSetting:
 		return []advice.Cure{advice.Outside("Change the server's setting that the message names.")}
 	case advice.MissingTopic:
-		return f.topicCures(text)
+		return f.config().topicCures(text)
 	case advice.UnresolvedReference:
-		references := f.settingsWhere(func(_, value string) bool { return strings.Contains(value, "${") })
+		references := f.config().settingsWhere(func(_, value string) bool { return strings.Contains(value, "${") })
 		return either(references, "Add the missing value to the config provider.")
 	case advice.BadRecord:
 		if f.Kind != "sink" { // a record that a source cannot read never reaches the queue
@@ -109,20 +109,20 @@ func (f *Facts) generalCures(cause advice.Cause, stage, text string) []advice.Cu
 			fix = advice.Outside("Correct the producer that wrote the record.")
 		}
 		if !f.succeeded(stage) {
-			return append([]advice.Cure{f.settingCure(stage, text), fix}, f.keepRecords()...)
+			return append([]advice.Cure{f.config().settingCure(stage, text), fix}, f.config().keepRecords()...)
 		}
-		return append(f.keepRecords(), fix)
+		return append(f.config().keepRecords(), fix)
 	case advice.Throttled:
-		limits := f.settingsLike(throttleSettings, "")
+		limits := f.config().settingsLike(throttleSettings, "")
 		return []advice.Cure{advice.Edit("To read faster, raise or remove "+alternatives(limits)+".", limits...)}
 	case advice.Slow:
 		return []advice.Cure{advice.Outside("Check the load and the locks of the system that the task waits for."),
 			seeLogs}
 	case advice.Kafka:
-		return either(f.settingsLike(addressSettings, stageKafka),
+		return either(f.config().settingsLike(addressSettings, stageKafka),
 			"Check that the brokers run and that the nodes reach them.")
 	case advice.ConsumerGroup:
-		return f.groupCures(text)
+		return groupCures(text)
 	case advice.DeadLetterQueue:
 		return queueCures(text)
 	case advice.Placement:
@@ -137,20 +137,20 @@ func (f *Facts) generalCures(cause advice.Cause, stage, text string) []advice.Cu
 	return append(either(named, "Fix the cause that the message names."), seeLogs)
 }
 
-func (f *Facts) topicCures(text string) []advice.Cure {
+func (cfg configuration) topicCures(text string) []advice.Cure {
 	create := advice.Outside("Create the topic.")
 	if strings.Contains(text, "(setting topics)") {
 		return []advice.Cure{advice.Edit("Correct topics if the name is wrong.", "topics"), create}
 	}
 	const partitions, replicas = "topic.creation.default.partitions", "topic.creation.default.replication.factor"
-	if f.Kind != "source" || f.setting(partitions) != "" {
+	if cfg.kind != "source" || cfg.setting(partitions) != "" {
 		return []advice.Cure{create}
 	}
 	return []advice.Cure{create, advice.Set("Let the connector create its topics with the brokers' defaults: set "+
 		partitions+"=-1 and "+replicas+"=-1.", partitions, "-1", replicas, "-1")}
 }
 
-func (f *Facts) groupCures(text string) []advice.Cure {
+func groupCures(text string) []advice.Cure {
 	if !strings.Contains(text, "no reset policy") {
 		return []advice.Cure{advice.Outside("Stop the other members of the connector's consumer group.")}
 	}
@@ -180,7 +180,7 @@ func (f *Facts) ofFailure(health string, failure cluster.FailureReport) *cluster
 	// The message may quote the record, so it must not select the cause.
 	r := &cluster.Reason{Health: health, What: sentence(failure.Message), Quoted: clause(failure.Message), Of: &failure,
 		Cause: cmp.Or(known(given.Cause), advice.BadRecord), Cures: slices.Clone(given.Cures),
-		Stage: f.recordStage(failure.Stage, failure.Class, failure.Message)}
+		Stage: f.config().recordStage(failure.Stage, failure.Class, failure.Message)}
 	ownSetting := r.Stage != "" && r.Stage != stageConnector && r.Stage != stageKafka
 	if ownSetting {
 		failure.Setting = cmp.Or(failure.Setting, r.Stage)
@@ -189,14 +189,14 @@ func (f *Facts) ofFailure(health string, failure cluster.FailureReport) *cluster
 	ofRecords := slices.Contains([]advice.Cause{advice.BadRecord, advice.WrongFormat, advice.SchemaMismatch}, r.Cause)
 	transform := strings.HasPrefix(r.Stage, "transforms.")
 	if len(r.Cures) == 0 && ofRecords && transform {
-		settings := f.transformSettings(r.Stage)
+		settings := f.config().transformSettings(r.Stage)
 		r.Cures = []advice.Cure{advice.Edit("If the records are valid, correct "+alternatives(settings)+".", settings...)}
 	}
 	if len(r.Cures) == 0 && ofRecords && !f.succeeded(r.Stage) {
-		r.Cures = []advice.Cure{f.settingCure(r.Stage, failure.Message)}
+		r.Cures = []advice.Cure{f.config().settingCure(r.Stage, failure.Message)}
 	}
 	if r.Cause == advice.BadRecord || ofRecords && len(given.Cures) == 0 || health == cluster.HealthSkipping {
-		r.Cures = append(r.Cures, f.keepRecords()...)
+		r.Cures = append(r.Cures, f.config().keepRecords()...)
 	}
 	if len(r.Cures) == 0 {
 		r.Cures = f.generalCures(r.Cause, r.Stage, failure.Message)
@@ -219,9 +219,9 @@ func (f *Facts) succeeded(stage string) bool {
 }
 
 // settingCure returns the first cure for a stage that no record has passed, if its code has given none.
-func (f *Facts) settingCure(stage, text string) advice.Cure {
+func (cfg configuration) settingCure(stage, text string) advice.Cure {
 	const lead = "No record has succeeded yet. "
-	switch named := f.namedSettings(text); {
+	switch named := cfg.namedSettings(text); {
 	case strings.HasSuffix(stage, ".converter"):
 		return advice.Edit("Change "+stage+" or its options only if they fit no record of the topic: they apply to all "+
 			"records.", stage)
@@ -235,8 +235,8 @@ func (f *Facts) settingCure(stage, text string) advice.Cure {
 
 // keepRecords returns the cure that moves failing records to a dead letter queue, unless the connector does so
 // already. It never advises errors.tolerance=all alone, which loses records.
-func (f *Facts) keepRecords() []advice.Cure {
-	common := f.common()
+func (cfg configuration) keepRecords() []advice.Cure {
+	common := cfg.common()
 	tolerant, topic := common.Errors.TolerateAll, common.DeadLetters.Topic
 	const lead = "Keep failing records in a dead letter queue, from which they can be replayed: set "
 	switch {
@@ -245,38 +245,38 @@ func (f *Facts) keepRecords() []advice.Cure {
 	case topic != "":
 		return []advice.Cure{advice.Set(lead+"errors.tolerance=all.", "errors.tolerance", "all")}
 	}
-	if topic = f.queueName(); topic == "" {
+	if topic = cfg.queueName(); topic == "" {
 		return []advice.Cure{advice.Edit(lead+queueTopic+" to a topic that the connector does not consume, and "+
 			"errors.tolerance=all.", queueTopic, "errors.tolerance")}
 	}
 	// The default of three replicas fails on a smaller cluster. -1 selects the brokers' default.
-	replicas := cmp.Or(f.setting(queueReplicas), "-1")
+	replicas := cmp.Or(cfg.setting(queueReplicas), "-1")
 	text := fmt.Sprintf("%serrors.tolerance=all, %s=%s and %s=%s.", lead, queueTopic, topic, queueReplicas, replicas)
 	return []advice.Cure{advice.Set(text, "errors.tolerance", "all", queueTopic, topic, queueReplicas, replicas)}
 }
 
 // queueName returns a legal name for the connector's dead letter queue that the connector does not consume, or "".
-func (f *Facts) queueName() string {
+func (cfg configuration) queueName() string {
 	const longest = 200 // Kafka allows 249 characters
 	stem := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '_' || r == '.' {
 			return r
 		}
 		return '-'
-	}, f.Name)
+	}, cfg.name)
 	stem = stem[:min(len(stem), longest)]
 	for _, name := range []string{stem + "-dlq", "dlq-" + stem} {
-		if !f.consumes(name) {
+		if !cfg.consumes(name) {
 			return name
 		}
 	}
 	return ""
 }
 
-func (f *Facts) consumes(topic string) bool {
-	if regex := f.common().TopicsRegex; regex != "" {
+func (cfg configuration) consumes(topic string) bool {
+	if regex := cfg.common().TopicsRegex; regex != "" {
 		pattern, err := javaregex.Compile(regex)
 		return err != nil || pattern.MatchString(topic)
 	}
-	return slices.Contains(f.common().Topics, topic)
+	return slices.Contains(cfg.common().Topics, topic)
 }

@@ -67,7 +67,7 @@ func (f *Facts) skipping() *cluster.Reason {
 		r = f.ofFailure(cluster.HealthSkipping, *last)
 		r.What = counted(max(sum.skipped, int64(last.Count)), "record was", "records were") + " skipped: " + r.What
 		switch {
-		case f.common().DeadLetters.Topic == "":
+		case f.config().common().DeadLetters.Topic == "":
 			r.Next = "errors.tolerance=all skips such records, and no dead letter queue keeps them."
 		case sum.unqueued > 0:
 			r.Next = counted(sum.unqueued, "record", "records") + " could not be written to the dead letter queue."
@@ -102,10 +102,10 @@ func (f *Facts) filtering() *cluster.Reason {
 	}
 	sum := f.totals()
 	var droppers, settings []string
-	for _, alias := range f.common().Transforms {
+	for _, alias := range f.config().common().Transforms {
 		if len(sum.droppers) == 0 || slices.Contains(sum.droppers, alias) {
 			droppers = append(droppers, "transforms."+alias)
-			settings = append(settings, f.transformSettings("transforms."+alias)...)
+			settings = append(settings, f.config().transformSettings("transforms."+alias)...)
 		}
 	}
 	r := &cluster.Reason{State: "RUNNING", Health: cluster.HealthFiltering, Cause: advice.Filtered}
@@ -196,7 +196,7 @@ func (f *Facts) sinkFlow(sum totals) string {
 		return "It runs at " + rate(sum.rate) + ". Its lag is unknown."
 	case *lag > 0:
 		text := "It runs at " + rate(sum.rate) + ", " + counted(*lag, "record", "records") + " behind."
-		if limits := f.settingsLike(throttleSettings, ""); len(limits) > 0 {
+		if limits := f.config().settingsLike(throttleSettings, ""); len(limits) > 0 {
 			text += " " + alternatives(limits) + " limits its rate."
 		}
 		return text

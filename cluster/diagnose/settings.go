@@ -22,23 +22,31 @@ var (
 	throttleSettings = []string{"throttle."}
 )
 
-func (f *Facts) setting(key string) string { return strings.TrimSpace(f.Config[key]) }
+// configuration answers the questions that depend only on a connector's settings.
+type configuration struct {
+	name, kind string
+	values     map[string]string
+}
+
+func (f *Facts) config() configuration { return configuration{f.Name, f.Kind, f.Config} }
+
+func (cfg configuration) setting(key string) string { return strings.TrimSpace(cfg.values[key]) }
 
 // common returns the settings that every connector has.
-func (f *Facts) common() commonconfig.Settings { return commonconfig.Parse(f.Config) }
+func (cfg configuration) common() commonconfig.Settings { return commonconfig.Parse(cfg.values) }
 
 // settingsWhere returns the sorted names of the settings that match.
-func (f *Facts) settingsWhere(match func(key, value string) bool) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(f.Config)), func(key string) bool {
-		return !match(key, f.Config[key])
+func (cfg configuration) settingsWhere(match func(key, value string) bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(cfg.values)), func(key string) bool {
+		return !match(key, cfg.values[key])
 	})
 }
 
 // settingsLike returns the settings of a stage whose names contain one of parts. An empty stage means all.
-func (f *Facts) settingsLike(parts []string, stage string) []string {
+func (cfg configuration) settingsLike(parts []string, stage string) []string {
 	var out []string
 	for _, part := range parts {
-		out = append(out, f.settingsWhere(func(key, _ string) bool {
+		out = append(out, cfg.settingsWhere(func(key, _ string) bool {
 			return strings.Contains(key, part) && belongs(key, stage) && !slices.Contains(out, key)
 		})...)
 	}
@@ -60,7 +68,7 @@ func belongs(key, stage string) bool {
 }
 
 // namedSettings returns the settings that a text refers to: by name, or by a path or reference that is their value.
-func (f *Facts) namedSettings(text string) []string {
+func (cfg configuration) namedSettings(text string) []string {
 	var out []string
 	for _, lead := range []string{"(setting ", "for configuration ", "required configuration \""} {
 		if _, rest, ok := strings.Cut(text, lead); ok {
@@ -69,16 +77,16 @@ func (f *Facts) namedSettings(text string) []string {
 			}
 		}
 	}
-	return append(out, f.settingsWhere(func(key, value string) bool {
+	return append(out, cfg.settingsWhere(func(key, value string) bool {
 		quoted := len(value) > 1 && strings.ContainsAny(value, `/\$`) && strings.Contains(text, value)
 		return !slices.Contains(out, key) && (quoted || strings.Contains(key, ".") && mentions(text, key))
 	})...)
 }
 
 // transformSettings returns the settings that decide what a transform does, including its predicate's.
-func (f *Facts) transformSettings(transform string) []string {
-	predicate := "predicates." + f.setting(transform+".predicate") + "."
-	options := f.settingsWhere(func(key, _ string) bool {
+func (cfg configuration) transformSettings(transform string) []string {
+	predicate := "predicates." + cfg.setting(transform+".predicate") + "."
+	options := cfg.settingsWhere(func(key, _ string) bool {
 		return strings.HasPrefix(key, transform+".") && key != transform+".type" || strings.HasPrefix(key, predicate)
 	})
 	if len(options) == 0 {
