@@ -13,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // This file serves package connectors/internal/batch, whose sinks send records after Put has returned.
@@ -49,6 +50,8 @@ func (c sinkContext) Buffering(bytes int64) { c.r.run.Credit().SetHeld(bytes) }
 func (c sinkContext) ClosingTime() time.Duration {
 	return c.r.lease.Grace() * 9 / 10 // the commit itself needs time too
 }
+
+var _ contract.Retainer = errantReporter{}
 
 // Retain returns a function that reports a record of the batch being put after Put has returned, and the memory that it
 // holds. The dead-letter record then has the consumed bytes, as a replay requires; [errantReporter.Report] could only

@@ -8,6 +8,7 @@ import (
 	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // OffsetReads tracks the reads of stored offsets that the plugin of one run requests, so that an outage of Kafka does
@@ -66,12 +67,12 @@ func (r trackedReader) Offsets(ctx context.Context, partitions []*data.MapValue)
 	return r.from.Offsets(ctx, partitions)
 }
 
+var _ contract.OffsetLister = trackedReader{}
+
 // All returns every stored offset of the connector, or none if the store cannot list them. A connector uses it to
 // detect offsets that another implementation of its class has stored.
 func (r trackedReader) All(ctx context.Context) (_ []connectors.PartitionOffset, err error) {
-	lister, ok := r.from.(interface {
-		All(context.Context) ([]connectors.PartitionOffset, error)
-	})
+	lister, ok := r.from.(contract.OffsetLister)
 	if !ok {
 		return nil, nil
 	}

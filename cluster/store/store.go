@@ -19,6 +19,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // Configs is the store of connector configurations, task configurations and
@@ -141,6 +142,8 @@ func (o ConnectorOffsets) Offset(ctx context.Context, partition *data.MapValue) 
 func (o ConnectorOffsets) Offsets(ctx context.Context, partitions []*data.MapValue) ([]*data.MapValue, error) {
 	return o.Store.Get(ctx, o.Connector, partitions)
 }
+
+var _ contract.OffsetLister = ConnectorOffsets{}
 
 // All returns every stored offset of the connector.
 func (o ConnectorOffsets) All(ctx context.Context) ([]connectors.PartitionOffset, error) {

@@ -11,6 +11,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
@@ -96,6 +97,26 @@ type WorkerSourceTask interface {
 type WorkerSinkTask interface {
 	SinkTask
 	connectors.ConsumerGroup
+	Background
+}
+
+// Background is the part of a context for sinks that send in the background. Package actors/sink documents its methods.
+type Background interface {
+	MaySend(tp connectors.TopicPartition) (bool, error)
+	PutMustYield(waited time.Duration) bool
+	Buffering(bytes int64)
+	ClosingTime() time.Duration
+	CountWritten() func(records int)
+}
+
+// Retainer is an errant record reporter that can keep a record's consumed bytes, which a dead-letter record needs.
+type Retainer interface {
+	Retain(r *data.Record) (report func(ctx context.Context, cause error) error, size int)
+}
+
+// OffsetLister is an offset reader that can list all stored offsets of its connector.
+type OffsetLister interface {
+	All(ctx context.Context) ([]connectors.PartitionOffset, error)
 }
 
 // Connected is a context that knows the task's Kafka cluster.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 const (
@@ -25,8 +26,8 @@ const (
 // [Buffer.Metrics] and [Buffer.Stop].
 type Buffer struct {
 	tc           connectors.SinkTaskContext
-	worker       worker            // nil for other contexts
-	countWritten func(records int) // nil for other contexts
+	worker       contract.Background // nil for other contexts
+	countWritten func(records int)   // nil for other contexts
 	reporter     connectors.ErrantRecordReporter
 	destination  Destination
 	options      Options
@@ -71,7 +72,7 @@ func New(tc connectors.SinkTaskContext, d Destination, o Options) *Buffer {
 	}
 	b := &Buffer{tc: tc, reporter: tc.ErrantRecords(), destination: d, options: o,
 		maxBytes: max(bufferBytes, 2*o.MaxBytes), deliveries: make(map[*delivery]struct{})}
-	if b.worker, _ = tc.(worker); b.worker != nil {
+	if b.worker, _ = tc.(contract.Background); b.worker != nil {
 		b.countWritten = b.worker.CountWritten()
 	}
 	if o.MaxInFlight > 1 {

@@ -8,6 +8,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/connectortest/workertest"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 type probeConnector struct{}
@@ -40,7 +41,7 @@ func (p *probeTask) Put(_ context.Context, records []data.Record) error {
 
 func (*probeTask) Stop(context.Context) error { return nil }
 
-// TestWorkerServesBuffer: the buffer finds the worker's methods by type assertions, which the compiler does not check.
+// TestWorkerServesBuffer: a running worker gives the task the context and the reporter that the buffer needs.
 func TestWorkerServesBuffer(t *testing.T) {
 	contexts := make(chan connectors.SinkTaskContext, 1)
 	w := workertest.Run(t, connectors.Plugin{
@@ -52,10 +53,10 @@ func TestWorkerServesBuffer(t *testing.T) {
 	w.Produce("t", workertest.Message{Value: []byte("1")})
 	w.Await("the record", func() bool { return len(contexts) > 0 })
 	tc := <-contexts
-	if _, ok := tc.ErrantRecords().(retainer); !ok {
+	if _, ok := tc.ErrantRecords().(contract.Retainer); !ok {
 		t.Error("the worker's reporter cannot retain records")
 	}
-	served, ok := tc.(worker)
+	served, ok := tc.(contract.Background)
 	if !ok {
 		t.Fatal("the worker's context lacks a method")
 	}

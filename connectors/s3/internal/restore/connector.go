@@ -13,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // Plugin returns the source connector.
@@ -30,17 +31,12 @@ func Plugin() connectors.Plugin {
 
 type connector struct{ keydef.Connector }
 
-// offsetLister is implemented by the worker's offset reader of a connector.
-type offsetLister interface {
-	All(ctx context.Context) ([]connectors.PartitionOffset, error)
-}
-
 // Start refuses the offsets of the Java class. Ignoring them would restore every record a second time.
 func (c *connector) Start(ctx context.Context, cc connectors.ConnectorContext, config map[string]string) error {
 	if _, err := c.Configure(config); err != nil {
 		return err
 	}
-	lister, ok := cc.Offsets().(offsetLister)
+	lister, ok := cc.Offsets().(contract.OffsetLister)
 	if !ok {
 		return nil
 	}
