@@ -371,6 +371,13 @@ type Logging interface {
 	SetLog(log *slog.Logger)
 }
 
+// LossReporting is a [Transformation] that can lose or alter data in a way that its settings do not ask for.
+type LossReporting interface {
+	// SetLossReporter is called before the first record. Apply may call report for each affected record: the worker
+	// adds up the losses of a batch, and passes them to [ReportLoss].
+	SetLossReporter(report func(Finding))
+}
+
 // Predicate decides whether a transformation applies to a record.
 type Predicate interface {
 	Test(r *data.Record) (bool, error)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // Step is one transform of a chain with the predicate that guards it.
@@ -14,6 +15,7 @@ type Step struct {
 	Transform connectors.Transformation
 	Predicate connectors.Predicate // nil: always
 	Negate    bool
+	Losses    *finding.Stage // nil: they are not reported
 }
 
 // name is the step's name in a [Sample].
@@ -43,6 +45,7 @@ func (c *Chain) Apply(ctx context.Context, b *Batch) error {
 	if len(c.Steps) == 0 {
 		return nil
 	}
+	defer c.reportLosses()
 	if h := c.Host; h != nil && h.takes(b, h.transforms) {
 		return h.transform(ctx, b)
 	}

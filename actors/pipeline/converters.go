@@ -9,12 +9,14 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/codec/json"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // Side is a converter with the class name that reports give.
 type Side struct {
 	Class     string
 	Converter codec.Converter
+	Losses    *finding.Stage // nil: it replaces no NULLs, or they are not reported
 
 	hasRead bool // it has converted a sink's key or value that was not null
 }
@@ -40,10 +42,11 @@ func (s *Side) toConnect(raw *Raw, b []byte) (*data.Schema, data.Value, error) {
 
 // Converters turn records into bytes (source) or bytes into records (sink).
 type Converters struct {
-	Key, Value  Side
-	HeaderClass string
-	Header      codec.HeaderConverter
-	Errors      *Errors
+	Key, Value   Side
+	HeaderClass  string
+	Header       codec.HeaderConverter
+	HeaderLosses *finding.Stage // see [Side.Losses]
+	Errors       *Errors
 
 	host         *Hosted // set by [Host]
 	keys, values codec.Buffer
@@ -59,6 +62,15 @@ type Converters struct {
 // ToRaw converts the live records of a source batch into b.Raw: headers, key and
 // value in this order, as Kafka Connect does.
 func (c *Converters) ToRaw(ctx context.Context, b *Batch) error {
+	if err := c.batchToRaw(ctx, b); err != nil {
+		return err
+	}
+	c.scanWritten(b)
+	c.reportLosses()
+	return nil
+}
+
+func (c *Converters) batchToRaw(ctx context.Context, b *Batch) error {
 	if c.expects() {
 		if err := c.expectToRaw(ctx, b); err != nil {
 			return err
@@ -202,6 +214,7 @@ func (c *Converters) FromRaw(ctx context.Context, b *Batch) error {
 		}
 	}
 	defer c.noteRead(b)
+	defer c.reportLosses()
 	if h := c.host; h != nil && h.takes(b, h.conversions) {
 		return h.fromRaw(ctx, b)
 	}

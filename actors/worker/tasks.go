@@ -145,6 +145,7 @@ func (b *builder) shared(ctx context.Context) (_ *parts, err error) {
 	if p.converters, err = b.converters(ctx, p, names); err != nil {
 		return nil, err
 	}
+	b.watchLosses(p)
 	if err := b.host(ctx, p, p.chain, p.converters, names); err != nil {
 		return nil, err
 	}

@@ -28,6 +28,7 @@ const (
 
 // Converter converts keys, values or headers. It is not safe for concurrent use.
 type Converter struct {
+	nullCounter
 	schemas        bool
 	replaceNull    bool
 	numericDecimal bool
@@ -206,10 +207,14 @@ func (c *Converter) ToConnect(_ string, b []byte) (*data.Schema, data.Value, err
 		v, ok = c.document()
 	}
 	c.rd.end(!ok)
-	if ok {
-		return s, v, nil
+	var err error
+	if !ok {
+		s, v, err = c.byTree(text)
 	}
-	return c.byTree(text)
+	if err == nil {
+		c.countReplaced()
+	}
+	return s, v, err
 }
 
 func errSyntax(cause string) error {

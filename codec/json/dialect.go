@@ -17,13 +17,15 @@ import (
 //     the one field that is set.
 type Dialect struct {
 	NumericDecimal bool                      // decimals are numbers, not bytes in base64
-	IgnoreDefaults bool                      // null is written where there is a default
+	IgnoreDefaults bool                      // null is written and read where there is a default
 	Union          func(s *data.Schema) bool // whether a struct schema is a union
 }
 
 // Plan writes and reads the values of one schema in a [Dialect]. It is not safe
 // for concurrent use.
 type Plan struct {
+	*nullCounter // of c
+
 	c   *Converter
 	enc *encoder
 	dec *decoder
@@ -35,7 +37,7 @@ func (d Dialect) Plan(s *data.Schema) *Plan {
 	if s.Recursive() {
 		c.recursive, c.decoders = make(map[*data.Schema]*encoder), make(map[decoderKey]*decoder)
 	}
-	return &Plan{c: c, enc: c.compile(s), dec: c.compileDecoder(s)}
+	return &Plan{nullCounter: &c.nullCounter, c: c, enc: c.compile(s), dec: c.compileDecoder(s)}
 }
 
 // Append appends v as JSON to dst. Null without a default is written as null,
@@ -58,13 +60,16 @@ func (p *Plan) Read(b []byte) (v data.Value, ok bool, err error) {
 	}
 	r.end(!ok)
 	if ok {
+		p.c.countReplaced()
 		return v, true, nil
 	}
 	n, ok := parse(text)
 	if !ok || n.typ == missingNode {
 		return data.Null, false, nil
 	}
-	v, err = p.c.convert(p.dec.schema, n)
+	if v, err = p.c.convert(p.dec.schema, n); err == nil {
+		p.c.countReplaced()
+	}
 	return v, true, err
 }
 

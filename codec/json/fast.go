@@ -1,9 +1,11 @@
 package json
 
 import (
+	"slices"
 	"unicode/utf8"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/internal/nulls"
 )
 
 // decoder is a schema compiled for reading.
@@ -19,6 +21,7 @@ type decoder struct {
 	def     data.Value // what null becomes
 	null    bool       // whether null may become def at all
 	absent  bool       // whether def stands for a field that isn't there
+	keeps   bool       // whether an explicit null stays null, although there is a def
 	object  bool       // of maps: keys are the names of an object's members
 	named   bool       // of maps: an entry is an object of a key and a value
 	union   *Converter // of structs: the one field that fits takes the value
@@ -57,7 +60,7 @@ func (c *Converter) compileDecoder(s *data.Schema) *decoder {
 		c.decoders[key] = d
 	}
 	if def := s.Default(); !def.IsNull() && c.replaceNull {
-		d.def, d.null = def, true
+		d.def, d.null, d.keeps = def, true, c.keepsNull(s)
 	}
 	d.absent = d.null || c.dialect != nil && c.structs <= 1 // a struct in a struct is validated
 	switch s.Type() {
@@ -107,12 +110,14 @@ type reader struct {
 	vals   []data.Value    // of the objects and arrays that are open and have many
 	pairs  []data.MapEntry // entries of the maps that are open and have keys of their own
 
+	replaced replacements
+
 	keepLong bool // see [Converter.KeepLongNumbers]
 }
 
 // begin makes the reader ready for a document.
 func (r *reader) begin(text []byte) {
-	r.in, r.pos, r.depth = text, 0, 0
+	r.in, r.pos, r.depth, r.replaced = text, 0, 0, r.replaced[:0]
 	r.arena.Begin(len(text))
 }
 
@@ -122,7 +127,7 @@ func (r *reader) end(gaveUp bool) {
 	if gaveUp {
 		clear(r.vals)
 		clear(r.pairs)
-		r.vals, r.pairs = r.vals[:0], r.pairs[:0]
+		r.vals, r.pairs, r.replaced = r.vals[:0], r.pairs[:0], r.replaced[:0]
 	}
 }
 
@@ -133,7 +138,7 @@ func (r *reader) value(d *decoder) (v data.Value, ok bool) {
 	}
 	c := r.ws()
 	if c == 'n' {
-		return d.def, d.null && r.word("null")
+		return r.null(d)
 	}
 	if d.logical != data.NotLogical {
 		return r.logicalValue(d, c)
@@ -205,6 +210,16 @@ func (r *reader) value(d *decoder) (v data.Value, ok bool) {
 	return v, false
 }
 
+// null reads an explicit null.
+func (r *reader) null(d *decoder) (v data.Value, ok bool) {
+	if !d.def.IsNull() && !d.keeps {
+		if v = d.def; d.schema.Optional() {
+			r.replaced = append(r.replaced, nulls.Field{})
+		}
+	}
+	return v, d.null && r.word("null")
+}
+
 func (r *reader) structure(d *decoder, c byte) (v data.Value, ok bool) {
 	if c != '{' || r.depth >= maxDepth {
 		return v, false
@@ -212,7 +227,9 @@ func (r *reader) structure(d *decoder, c byte) (v data.Value, ok bool) {
 	r.depth++
 	r.pos++
 	st, vals := r.arena.Struct(d.schema)
-	next := 0 // the field that is expected
+	next := 0      // the field that is expected
+	var kept []int // the fields whose explicit null stays
+	first := len(r.replaced)
 	if r.ws() == '}' {
 		r.pos++
 	} else {
@@ -229,8 +246,14 @@ func (r *reader) structure(d *decoder, c byte) (v data.Value, ok bool) {
 				if !vals[i].IsNull() {
 					return v, false // the name was there before
 				}
-				if vals[i], ok = r.value(d.fields[i].dec); !ok {
+				f, before := &d.fields[i], len(r.replaced)
+				if vals[i], ok = r.value(f.dec); !ok {
 					return v, false
+				}
+				if len(r.replaced) > before {
+					r.replaced.claim(before, d.schema, f.name)
+				} else if vals[i].IsNull() && f.dec.keeps {
+					kept = append(kept, i)
 				}
 				next = i + 1
 			}
@@ -249,7 +272,7 @@ func (r *reader) structure(d *decoder, c byte) (v data.Value, ok bool) {
 	}
 	r.depth--
 	for i := range vals {
-		if vals[i].IsNull() {
+		if vals[i].IsNull() && !slices.Contains(kept, i) {
 			f := d.fields[i].dec
 			if !f.absent {
 				return v, false
@@ -257,6 +280,7 @@ func (r *reader) structure(d *decoder, c byte) (v data.Value, ok bool) {
 			vals[i] = f.def
 		}
 	}
+	r.replaced.closeStruct(first, st)
 	return data.OfStruct(st), true
 }
 

@@ -2,6 +2,7 @@ package json
 
 import (
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/internal/nulls"
 )
 
 const millisPerDay = 86_400_000
@@ -13,7 +14,10 @@ func (c *Converter) convert(s *data.Schema, n *node) (data.Value, error) {
 		return c.convertAny(n)
 	}
 	if n == nil || n.typ == nullNode {
-		if def := s.Default(); !def.IsNull() && c.replaceNull {
+		if def := s.Default(); !def.IsNull() && c.replaceNull && (n == nil || !c.keepsNull(s)) {
+			if n != nil && s.Optional() {
+				c.rd.replaced = append(c.rd.replaced, nulls.Field{})
+			}
 			return def, nil
 		}
 		if s.Optional() || n == nil && c.dialect != nil {
@@ -145,8 +149,14 @@ func (c *Converter) convertStruct(s *data.Schema, n *node) (data.Value, error) {
 		return data.Null, data.Errorf("Structs should be encoded as JSON objects, but found %s", n.typ)
 	}
 	vals := make([]data.Value, len(s.Fields()))
+	replaced := &c.rd.replaced
+	first := len(*replaced)
 	for i, f := range s.Fields() {
+		before := len(*replaced)
 		v, err := c.convert(f.Schema, n.get(f.Name))
+		if len(*replaced) > before {
+			replaced.claim(before, s, f.Name)
+		}
 		if err == nil && (c.dialect == nil || !v.IsNull()) {
 			err = data.ValidateField(f.Name, f.Schema, v)
 		}
@@ -155,7 +165,9 @@ func (c *Converter) convertStruct(s *data.Schema, n *node) (data.Value, error) {
 		}
 		vals[i] = v
 	}
-	return data.OfStruct(data.NewStruct(s, vals)), nil
+	st := data.NewStruct(s, vals)
+	replaced.closeStruct(first, st)
+	return data.OfStruct(st), nil
 }
 
 func (c *Converter) convertAny(n *node) (data.Value, error) {

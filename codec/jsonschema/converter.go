@@ -9,10 +9,12 @@ import (
 	"github.com/troupeio/troupe/codec/json"
 	"github.com/troupeio/troupe/codec/registry"
 	"github.com/troupeio/troupe/codec/registry/compat"
+	"github.com/troupeio/troupe/internal/nulls"
 )
 
 // Converter converts keys or values. It is not safe for concurrent use.
 type Converter struct {
+	nullCounter
 	m         *Mapping
 	r         *registry.Resolver
 	validate  bool
@@ -25,6 +27,9 @@ type Converter struct {
 	valid   map[*registry.Schema]*validator
 	titles  map[*registry.Schema]string
 }
+
+// nullCounter counts the NULLs that are replaced while reading. The alias keeps the embedded field unexported.
+type nullCounter = nulls.Holder
 
 // written is what is kept for a schema that was written.
 type written struct {
@@ -198,6 +203,7 @@ func (c *Converter) known(topic string, id int) (*read, error) {
 		return nil, err
 	}
 	k := &read{key: key, schema: s, plan: c.m.Plan(s)}
+	nulls.Attach(k.plan, nulls.Of(c))
 	if c.validate {
 		if k.valid, err = newValidator(found.Text, refs); err != nil {
 			return nil, c.r.Failure(topic, false, err)

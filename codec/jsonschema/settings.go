@@ -29,7 +29,7 @@ func Def() *configdef.Def {
 			Doc: "Represent enums and unions in the form shared by all formats, instead of the form specific " +
 				"to JSON Schema."},
 		{Name: IgnoreDefaultSetting, Type: configdef.Boolean, Default: false, Importance: configdef.Medium,
-			Doc: "Write null for a field that is null although it has a default. Otherwise the default is written."},
+			Doc: "Write and read null in an optional field that has a default. Otherwise the default replaces it."},
 		{Name: CacheSizeSetting, Type: configdef.Int, Default: 1000, Importance: configdef.Low,
 			Doc: "How many schemas the converter caches in each direction."},
 		{Name: AdditionalSetting, Type: configdef.Boolean, Default: true, Importance: configdef.Medium,

@@ -424,3 +424,17 @@ func TestRecordsAllocateNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestReplacedNullIsALoss(t *testing.T) {
+	s := data.NewStructSchema().Name("Order").
+		Field("n", data.NewSchema(data.Int32).Optional().Default(data.OfInt32(5)).MustBuild()).MustBuild()
+	for settings, want := range map[string]int{"flush.size=1": 1, "format.class=" + formats + "avro.AvroFormat": 1,
+		"aiven": 1, "aiven format.output.fields=offset": 0} {
+		tc := connectortest.NewContext(t)
+		newClass(t, strings.Fields(settings)...).write(t, tc,
+			data.Record{ValueSchema: s, Value: data.OfStruct(data.NewStruct(s, []data.Value{data.Null}))})
+		if l := tc.Losses(); len(l) != want || want > 0 && l[0].Subject != "Order.n in the sink" {
+			t.Errorf("%s: the losses are %+v, want %d", settings, l, want)
+		}
+	}
+}

@@ -12,12 +12,12 @@ const castPurpose = "cast types"
 
 // cast changes the type of the whole key or value, or of some of its fields.
 type cast struct {
+	defaults
 	absence
-	side        side
-	spec        castSpecs
-	withDefault bool
-	cache       *data.SchemaCache[*castPlan]
-	arena       data.StructArena
+	side  side
+	spec  castSpecs
+	cache *data.SchemaCache[*castPlan]
+	arena data.StructArena
 }
 
 // castSpecs is the parsed setting: the type of the whole, or types by field. The
@@ -61,11 +61,11 @@ func castSpec() spec {
 			if err != nil {
 				return nil, err
 			}
-			withDefault, err := nullDefaults(c)
+			d, err := nullDefaults(c)
 			if err != nil {
 				return nil, err
 			}
-			t := &cast{side: side, spec: specs, withDefault: withDefault, cache: data.NewSchemaCache[*castPlan](cachedSchemas)}
+			t := &cast{side: side, spec: specs, defaults: d, cache: data.NewSchemaCache[*castPlan](cachedSchemas)}
 			if usesPaths(c) {
 				return t.withPaths()
 			}
@@ -164,7 +164,7 @@ func (t *cast) Apply(r *data.Record) (bool, error) {
 	out, vals := t.arena.New(plan.schema)
 	for i := range plan.fields {
 		f := &plan.fields[i]
-		v := fieldValue(st, i, t.withDefault)
+		v := t.fieldValue(st, i)
 		if f.to != 0 {
 			if v, err = castValue(f.schema, v, f.to); err != nil {
 				return false, err

@@ -146,7 +146,8 @@ func nestedReplaceSpec() spec {
 		if err != nil {
 			return nil, err
 		}
-		return replaceWithPaths(side, c.List("exclude"), c.List("include"), pairs, c.Bool(replaceNull))
+		return replaceWithPaths(side, c.List("exclude"), c.List("include"), pairs,
+			configuredDefaults(c.Bool(replaceNull)))
 	}
 	return s
 }

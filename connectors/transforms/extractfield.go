@@ -13,11 +13,11 @@ const (
 
 // extractField replaces the key or value by one of its fields.
 type extractField struct {
-	side        side
-	path        string
-	steps       []string
-	withDefault bool
-	cache       *data.SchemaCache[*data.Schema] // of the field
+	defaults
+	side  side
+	path  string
+	steps []string
+	cache *data.SchemaCache[*data.Schema] // of the field
 }
 
 func extractFieldSpec() spec {
@@ -52,11 +52,11 @@ func newExtractField(side side, c *configdef.Values) (connectors.Transformation,
 			t.steps = append(t.steps, s.name)
 		}
 	}
-	if t.withDefault, err = nullDefaults(c); err != nil {
+	if t.defaults, err = nullDefaults(c); err != nil {
 		return nil, err
 	}
 	if throughArrays(steps) {
-		return &extractElements{side: side, reader: newFieldReader(path, steps, t.withDefault)}, nil
+		return &extractElements{defaults: t.defaults, side: side, reader: newFieldReader(path, steps, t.defaults)}, nil
 	}
 	return t, nil
 }
@@ -154,10 +154,8 @@ func (t *extractField) fromStruct(st *data.StructValue) (data.Value, error) {
 			return v, err
 		}
 	}
-	if t.withDefault {
-		v, _ := st.Get(t.steps[last])
-		return v, nil
+	if f := st.Schema().Field(t.steps[last]); f != nil {
+		return t.fieldValue(st, f.Index), nil
 	}
-	v, _ := st.GetWithoutDefault(t.steps[last])
-	return v, nil
+	return data.Null, nil
 }

@@ -10,6 +10,7 @@ import (
 
 // fieldDropper drops the fields that a header of the record lists.
 type fieldDropper struct {
+	defaults   // of the transform that owns it
 	header     string
 	fromKey    bool // from the key too
 	compatible bool // only optional fields
@@ -106,5 +107,9 @@ func (d *fieldDropper) transform(side side, schema *data.Schema, names []data.Va
 		}
 	}
 	s, exclude := replaceFieldSpec(), strings.Join(drop, ",")
-	return s.newTransformation(side, map[string]*string{"exclude": &exclude})
+	t, err := s.newTransformation(side, map[string]*string{"exclude": &exclude})
+	if replace, ok := t.(*replaceField); ok {
+		replace.defaults = d.defaults
+	}
+	return t, err
 }

@@ -12,9 +12,9 @@ var errNoField = errors.New("no such field")
 // fieldReader reads what a path leads to. Of structs it works out the slots once
 // for a schema.
 type fieldReader struct {
-	path        string
-	steps       []pathStep
-	withDefault bool
+	defaults
+	path  string
+	steps []pathStep
 	// ownSchema says that the result has the field's own schema, and not an optional one
 	// when something on the way is. The text of errors about the way is Kafka Connect's.
 	ownSchema bool
@@ -27,18 +27,18 @@ type readPlan struct {
 	schema *data.Schema // of the result; optional when something on the way is
 }
 
-func newFieldReader(path string, steps []pathStep, withDefault bool) *fieldReader {
-	return &fieldReader{path: path, steps: steps, withDefault: withDefault, cache: data.NewSchemaCache[*readPlan](cachedSchemas)}
+func newFieldReader(path string, steps []pathStep, d defaults) *fieldReader {
+	return &fieldReader{path: path, steps: steps, defaults: d, cache: data.NewSchemaCache[*readPlan](cachedSchemas)}
 }
 
-func newFieldReaders(paths []string, withDefault bool) ([]*fieldReader, error) {
+func newFieldReaders(paths []string, d defaults) ([]*fieldReader, error) {
 	var out []*fieldReader
 	for _, path := range paths {
 		steps, err := parseLongPath(path)
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, newFieldReader(path, steps, withDefault))
+		out = append(out, newFieldReader(path, steps, d))
 	}
 	return out, nil
 }
@@ -151,7 +151,10 @@ func (f *fieldReader) read(v data.Value, slots []int, steps []pathStep, elems in
 	if slots[0] >= len(st.Values()) {
 		return v, data.Errorf("Struct schemas do not match.")
 	}
-	return f.read(fieldValue(st, slots[0], len(steps) > 1 || f.withDefault), slots[1:], steps[1:], steps[0].elems)
+	if v = f.fieldValue(st, slots[0]); len(steps) > 1 {
+		v = st.GetAt(slots[0])
+	}
+	return f.read(v, slots[1:], steps[1:], steps[0].elems)
 }
 
 // ofMap reads from schemaless data; what is missing is null.

@@ -4,12 +4,15 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/nulls"
 )
 
 const flattenPurpose = "flattening"
 
 // flatten brings the fields of nested structs and maps to the top.
 type flatten struct {
+	defaults
+	scanner   nulls.Scanner // counts in the tally of defaults
 	side      side
 	delimiter string
 	cache     *data.SchemaCache[*data.Schema]
@@ -26,7 +29,10 @@ func flattenSpec() spec {
 			if !ok {
 				delimiter = "null" // what Java makes of it between two strings
 			}
-			return &flatten{side: side, delimiter: delimiter, cache: data.NewSchemaCache[*data.Schema](cachedSchemas)}, nil
+			t := &flatten{defaults: fixedDefaults(), side: side, delimiter: delimiter,
+				cache: data.NewSchemaCache[*data.Schema](cachedSchemas)}
+			t.scanner.Tally = nulls.Of(t)
+			return t, nil
 		},
 	}
 }
@@ -74,6 +80,7 @@ func (t *flatten) Apply(r *data.Record) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	t.scanner.Scan(st.Schema(), *value)
 	*schema, *value = updated, data.OfStruct(out)
 	return true, nil
 }

@@ -8,12 +8,12 @@ import (
 
 // headerFrom copies or moves fields to headers.
 type headerFrom struct {
+	defaults
 	side            side
 	fields, headers []string
 	move            bool
 	gone            map[string]bool // the fields, when they are moved
 	purpose         string
-	withDefault     bool
 	cache           *data.SchemaCache[*headerPlan]
 	arena           data.StructArena
 	schemaless      data.HeaderMaker
@@ -54,7 +54,7 @@ func headerFromSpec() spec {
 				return nil, connectors.ConfigError("'fields' config must have the same number of elements as 'headers' config.")
 			}
 			var err error
-			if t.withDefault, err = nullDefaults(c); err != nil {
+			if t.defaults, err = nullDefaults(c); err != nil {
 				return nil, err
 			}
 			if usesPaths(c) {
@@ -97,7 +97,7 @@ func (t *headerFrom) Apply(r *data.Record) (bool, error) {
 		if slot < 0 {
 			return false, recordError(nullPointerException, "there is no field "+t.fields[i])
 		}
-		added[i] = st.Ref(slot, t.withDefault)
+		added[i] = t.fieldRef(st, slot)
 		if s := (*schema).Fields()[slot].Schema; added[i].IsNull() && !s.Optional() {
 			return false, data.Errorf("A null value requires an optional schema but was %s", s)
 		}
@@ -117,7 +117,7 @@ func (t *headerFrom) moved(plan *headerPlan, st *data.StructValue) (data.Value, 
 	}
 	out, vals := t.arena.New(plan.schema)
 	for i, from := range plan.from {
-		v := fieldValue(st, from, t.withDefault)
+		v := t.fieldValue(st, from)
 		if err := checkNull(&plan.schema.Fields()[i], v); err != nil {
 			return data.Null, err
 		}
@@ -129,7 +129,7 @@ func (t *headerFrom) moved(plan *headerPlan, st *data.StructValue) (data.Value, 
 // stays reports whether there is no null in what is left that is replaced or refused.
 func (t *headerFrom) stays(plan *headerPlan, st *data.StructValue) bool {
 	for i, from := range plan.from {
-		if st.At(from).IsNull() && (!plan.schema.Fields()[i].Schema.Optional() || !fieldValue(st, from, t.withDefault).IsNull()) {
+		if st.At(from).IsNull() && (!plan.schema.Fields()[i].Schema.Optional() || !st.Ref(from, t.withDefault).IsNull()) {
 			return false
 		}
 	}

@@ -10,10 +10,10 @@ const insertPurpose = "field insertion"
 
 // insertField adds metadata of the record, or a fixed text, as fields.
 type insertField struct {
+	defaults
 	side                                side
 	topic, partition, offset, ts, fixed *insertion
 	text                                data.Value // of the fixed field
-	withDefault                         bool
 	cache                               *data.SchemaCache[*data.Schema]
 	arena                               data.StructArena
 }
@@ -66,7 +66,7 @@ func insertFieldSpec() spec {
 				cache: data.NewSchemaCache[*data.Schema](cachedSchemas),
 			}
 			var err error
-			if t.withDefault, err = nullDefaults(c); err != nil {
+			if t.defaults, err = nullDefaults(c); err != nil {
 				return nil, err
 			}
 			if t.topic == nil && t.partition == nil && t.offset == nil && t.ts == nil && t.fixed == nil {
@@ -125,7 +125,7 @@ func (t *insertField) Apply(r *data.Record) (bool, error) {
 		t.cache.Put(st.Schema(), updated)
 	}
 	out, vals := t.arena.New(updated)
-	if err := copyFields(vals, st, t.withDefault); err != nil {
+	if err := t.copyFields(vals, st); err != nil {
 		return false, err
 	}
 	ins, err := t.values(r, room[:0])

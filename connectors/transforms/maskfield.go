@@ -11,13 +11,13 @@ const maskPurpose = "mask fields"
 
 // maskField replaces the values of fields by something that tells nothing.
 type maskField struct {
+	defaults
 	absence
 	side        side
 	fields      []string
 	masked      map[string]bool
 	replacement string
 	custom      bool
-	withDefault bool
 	cache       *data.SchemaCache[[]bool] // which slots are masked
 	arena       data.StructArena
 }
@@ -39,7 +39,7 @@ func maskFieldSpec() spec {
 			t.fields = hashMapOrder(distinct(c.List("fields")))
 			t.replacement, t.custom = c.NullableString("replacement")
 			var err error
-			if t.withDefault, err = nullDefaults(c); err != nil {
+			if t.defaults, err = nullDefaults(c); err != nil {
 				return nil, err
 			}
 			if usesPaths(c) {
@@ -87,11 +87,11 @@ func (t *maskField) Apply(r *data.Record) (bool, error) {
 	}
 	out, vals := t.arena.New(st.Schema())
 	for i := range fields {
-		v := fieldValue(st, i, t.withDefault)
-		if which[i] {
-			if v, err = t.mask(v); err != nil {
-				return false, err
-			}
+		var v data.Value
+		if !which[i] {
+			v = t.fieldValue(st, i)
+		} else if v, err = t.mask(*st.Ref(i, t.withDefault)); err != nil { // a masked null is no loss
+			return false, err
 		}
 		if err := checkNull(&fields[i], v); err != nil {
 			return false, err

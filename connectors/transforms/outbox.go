@@ -9,6 +9,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/codec/javaregex"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/nulls"
 	"github.com/troupeio/troupe/internal/seldom"
 )
 
@@ -17,6 +18,8 @@ const payloadField = "payload"
 
 // outbox is Debezium's EventRouter: it turns a new row of an outbox table into a message.
 type outbox struct {
+	defaults
+	lossReporter
 	settings      *configdef.Values
 	placements    []placement
 	enveloped     bool // a column goes into the envelope
@@ -35,7 +38,8 @@ var _ connectors.Logging = (*outbox)(nil)
 
 func newOutbox(c *configdef.Values) (*outbox, error) {
 	t := &outbox{settings: c, tombstones: c.Bool(outboxTombstones), log: slog.New(slog.DiscardHandler),
-		plans: data.NewSchemaCache[*outboxPlan](cachedTables), topics: make(map[string]string)}
+		defaults: fixedDefaults(), plans: data.NewSchemaCache[*outboxPlan](cachedTables),
+		topics: make(map[string]string)}
 	t.ignoreMissing = strings.EqualFold(c.String(outboxMissing), "ignore") ||
 		!c.Given(outboxMissing) && !c.Bool(outboxOldMissing)
 	var err error
@@ -95,21 +99,18 @@ func (t *outbox) Apply(r *data.Record) (bool, error) {
 
 // updated handles the change of a row, whose message was sent when it was inserted.
 func (t *outbox) updated(r *data.Record) error {
-	level := slog.LevelWarn
-	switch strings.ToLower(t.settings.String(outboxUpdates)) {
-	case "fatal":
+	if strings.EqualFold(t.settings.String(outboxUpdates), "fatal") {
 		return recordError("java.lang.IllegalStateException",
 			"a row of the outbox table in "+r.Topic+" was updated, and "+outboxUpdates+" is fatal")
-	case "error":
-		level = slog.LevelError
 	}
-	seldom.Log(t.log, level, "dropped the update of a row in "+r.Topic+": an outbox table takes only inserts")
+	t.changeDropped("EventRouter", "an update", r.Topic,
+		"An outbox table takes only inserts: insert the changed message as a new row.")
 	return nil
 }
 
 // route replaces the record by the message for a row.
 func (t *outbox) route(r *data.Record, plan *outboxPlan, event, row *data.StructValue) (err error) {
-	routedBy := row.GetAt(plan.route.Index)
+	routedBy := t.fieldValue(row, plan.route.Index)
 	if routedBy.IsNull() {
 		return data.Errorf("the outbox row has no topic: its column %s (%s) is null", plan.route.Name, outboxRoute)
 	}
@@ -122,7 +123,7 @@ func (t *outbox) route(r *data.Record, plan *outboxPlan, event, row *data.Struct
 	if !r.Sink {
 		r.Partition = data.NoPartition
 	}
-	if plan.partition != nil && !row.GetAt(plan.partition.Index).IsNull() {
+	if plan.partition != nil && !t.fieldValue(row, plan.partition.Index).IsNull() {
 		r.Partition = int32(row.GetAt(plan.partition.Index).Int())
 	}
 	var headers []*data.Value
@@ -138,6 +139,9 @@ func (t *outbox) route(r *data.Record, plan *outboxPlan, event, row *data.Struct
 	}
 	t.expand(r)
 	if t.enveloped {
+		if plan.version != nil {
+			nulls.Of(t).AddField(row, plan.version.Index)
+		}
 		return plan.wrap(r, &t.arena, row, routedBy.Str())
 	}
 	return nil

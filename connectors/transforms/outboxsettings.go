@@ -84,7 +84,7 @@ func outboxKeys() []configdef.Key {
 			"Whether it is an error if the table lacks one of the further columns."),
 		textKey(outboxVersion, nil, low, nil, "The integer column for the version of the envelope's schema."),
 		textKey(outboxUpdates, "warn", medium, modes("warn", "error", "fatal"),
-			"`warn` and `error` drop an updated row and log that at this level. `fatal` fails the record."),
+			"`warn` and `error` drop an updated row and report a loss. `fatal` fails the record."),
 		switchKey(outboxExpand, false, medium, "Whether a payload that is a JSON object becomes a struct."),
 		textKey(outboxNulls, "ignore", medium, modes("ignore", "optional_bytes"),
 			"Whether a null in an expanded payload is omitted, or becomes a field of optional bytes."),

@@ -15,7 +15,7 @@ func (t *cast) withPaths() (connectors.Transformation, error) {
 	if t.spec.whole != 0 {
 		return t, nil
 	}
-	w := &rewriter{side: t.side, purpose: castPurpose, op: t, withDefault: t.withDefault, keepWhole: true, fillMissing: true}
+	w := &rewriter{side: t.side, purpose: castPurpose, op: t, defaults: t.defaults, keepWhole: true, fillMissing: true}
 	if err := w.addLeaves(t.spec.fields); err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (t *cast) value(i int, from, _ *data.Schema, v data.Value) (data.Value, err
 }
 
 func (t *maskField) withPaths() (connectors.Transformation, error) {
-	w := &rewriter{side: t.side, purpose: maskPurpose, op: t, withDefault: t.withDefault, keepWhole: true, fillMissing: true, needsValue: true}
+	w := &rewriter{side: t.side, purpose: maskPurpose, op: t, defaults: t.defaults, keepWhole: true, fillMissing: true, needsValue: true}
 	if err := w.addLeaves(t.fields); err != nil {
 		return nil, err
 	}
@@ -50,7 +50,7 @@ func (t *timestampConverter) withPaths() (connectors.Transformation, error) {
 	if t.field == "" {
 		return t, nil
 	}
-	w := &rewriter{side: t.side, purpose: timestampPurpose, op: t, withDefault: t.withDefault, keepWhole: true, fillMissing: true, schemaOfNull: true}
+	w := &rewriter{side: t.side, purpose: timestampPurpose, op: t, defaults: t.defaults, keepWhole: true, fillMissing: true, schemaOfNull: true}
 	if err := w.addLeaves([]string{t.field}); err != nil {
 		return nil, err
 	}
@@ -74,8 +74,8 @@ func (t *timestampConverter) value(_ int, from, _ *data.Schema, v data.Value) (d
 
 // replaceWithPaths drops and renames what paths lead to. A new name is a name,
 // and the field stays where it is.
-func replaceWithPaths(side side, exclude, include []string, renames [][2]string, withDefault bool) (connectors.Transformation, error) {
-	w := &rewriter{side: side, purpose: replacePurpose, withDefault: withDefault}
+func replaceWithPaths(side side, exclude, include []string, renames [][2]string, d defaults) (connectors.Transformation, error) {
+	w := &rewriter{side: side, purpose: replacePurpose, defaults: d}
 	for _, path := range exclude {
 		n, err := w.add(path)
 		if err != nil {
@@ -130,10 +130,10 @@ type headerFromPaths struct {
 func (t *headerFrom) withPaths() (connectors.Transformation, error) {
 	p := &headerFromPaths{headerFrom: t}
 	var err error
-	if p.readers, err = newFieldReaders(t.fields, t.withDefault); err != nil || !t.move {
+	if p.readers, err = newFieldReaders(t.fields, t.defaults); err != nil || !t.move {
 		return p, err
 	}
-	w := &rewriter{side: t.side, purpose: t.purpose, withDefault: t.withDefault}
+	w := &rewriter{side: t.side, purpose: t.purpose, defaults: t.defaults}
 	for _, path := range t.fields {
 		n, err := w.add(path)
 		if err != nil {
@@ -171,15 +171,16 @@ func (t *headerFromPaths) Apply(r *data.Record) (bool, error) {
 // keyFromPaths is ValueToKey with paths. A field of the key has its path, as it is
 // written, for a name.
 type keyFromPaths struct {
+	defaults
 	readers []*fieldReader
 	cache   *data.SchemaCache[*data.Schema] // of the key, by that of the value
 	arena   data.StructArena
 }
 
 func (t *valueToKey) withPaths() (connectors.Transformation, error) {
-	p := &keyFromPaths{cache: data.NewSchemaCache[*data.Schema](cachedSchemas)}
+	p := &keyFromPaths{defaults: t.defaults, cache: data.NewSchemaCache[*data.Schema](cachedSchemas)}
 	var err error
-	if p.readers, err = newFieldReaders(t.fields, t.withDefault); err != nil {
+	if p.readers, err = newFieldReaders(t.fields, t.defaults); err != nil {
 		return nil, err
 	}
 	for _, f := range p.readers {
@@ -250,6 +251,7 @@ func (t *keyFromPaths) schema(s *data.Schema) (*data.Schema, error) {
 
 // extractElements is ExtractField by a path through arrays.
 type extractElements struct {
+	defaults
 	side   side
 	reader *fieldReader
 }
@@ -295,7 +297,7 @@ type insertWithPaths struct {
 
 func (t *insertField) withPaths() (connectors.Transformation, error) {
 	op := &insertWithPaths{t: t, fields: []*insertion{t.topic, t.partition, t.offset, t.ts, t.fixed}, names: make([]string, 5)}
-	w := &rewriter{side: t.side, purpose: insertPurpose, withDefault: t.withDefault, ins: op, start: op.start}
+	w := &rewriter{side: t.side, purpose: insertPurpose, defaults: t.defaults, ins: op, start: op.start}
 	for i, f := range op.fields {
 		if f == nil {
 			continue
@@ -363,7 +365,7 @@ func (t *hoistField) withPaths(c *configdef.Values) (connectors.Transformation, 
 	case !usesPaths(c):
 		return nil, connectors.ConfigError("hoisted is a path of fields and needs %s=V2", syntaxVersion)
 	}
-	w := &rewriter{side: t.side, purpose: "hoisting a field", op: hoist{t}, withDefault: true, keepWhole: true}
+	w := &rewriter{side: t.side, purpose: "hoisting a field", op: hoist{t}, defaults: fixedDefaults(), keepWhole: true}
 	if err := w.addLeaves([]string{path}); err != nil {
 		return nil, err
 	}

@@ -146,11 +146,11 @@ func replaceNullKey() configdef.Key {
 
 // nullDefaults reads the setting of KIP-1040. A null is an error in Java too, where
 // the value is unboxed.
-func nullDefaults(c *configdef.Values) (bool, error) {
+func nullDefaults(c *configdef.Values) (defaults, error) {
 	if c.IsNull(replaceNull) {
-		return false, nullSetting(replaceNull)
+		return defaults{}, nullSetting(replaceNull)
 	}
-	return c.Bool(replaceNull), nil
+	return configuredDefaults(c.Bool(replaceNull)), nil
 }
 
 // nullSetting is the error of a setting that is null where Java uses it unasked.

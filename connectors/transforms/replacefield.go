@@ -10,11 +10,11 @@ const replacePurpose = "field replacement"
 
 // replaceField drops and renames fields.
 type replaceField struct {
+	defaults
 	absence
 	side             side
 	exclude, include map[string]bool
 	renames, origins map[string]string // by old name, by new name
-	withDefault      bool
 	cache            *data.SchemaCache[*replacement]
 	arena            data.StructArena
 }
@@ -61,17 +61,17 @@ func replaceFieldSpec() spec {
 			if err != nil {
 				return nil, err
 			}
-			withDefault, err := nullDefaults(c)
+			d, err := nullDefaults(c)
 			if err != nil {
 				return nil, err
 			}
 			if usesPaths(c) {
-				return replaceWithPaths(side, c.List("exclude"), c.List("include"), pairs, withDefault)
+				return replaceWithPaths(side, c.List("exclude"), c.List("include"), pairs, d)
 			}
 			t := &replaceField{
 				side: side, exclude: set(c.List("exclude")), include: set(c.List("include")),
 				renames: make(map[string]string, len(pairs)), origins: make(map[string]string, len(pairs)),
-				withDefault: withDefault, cache: data.NewSchemaCache[*replacement](cachedSchemas),
+				defaults: d, cache: data.NewSchemaCache[*replacement](cachedSchemas),
 			}
 			var names []string
 			for _, p := range pairs {
@@ -139,7 +139,7 @@ func (t *replaceField) Apply(r *data.Record) (bool, error) {
 		for i, from := range plan.from {
 			v := st.At(from)
 			if v.IsNull() {
-				v = fieldValue(st, from, t.withDefault)
+				v = t.fieldValue(st, from)
 				if err := checkNull(&plan.schema.Fields()[i], v); err != nil {
 					return false, err
 				}
@@ -161,7 +161,7 @@ func (t *replaceField) copyOdd(dst []data.Value, st *data.StructValue, plan *rep
 		if from < 0 {
 			return data.Errorf("%s is not a valid field name", t.origins[f.Name])
 		}
-		v := fieldValue(st, from, t.withDefault)
+		v := t.fieldValue(st, from)
 		if err := data.ValidateField(f.Name, f.Schema, v); err != nil {
 			return err
 		}

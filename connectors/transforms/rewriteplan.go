@@ -1,6 +1,9 @@
 package transforms
 
-import "github.com/troupeio/troupe/codec/data"
+import (
+	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/internal/nulls"
+)
 
 // structPlan is what becomes of the structs of one schema.
 type structPlan struct {
@@ -183,11 +186,10 @@ func (w *rewriter) rewriteStruct(p *structPlan, st *data.StructValue) (data.Valu
 			v, _ = w.ins.field(slot.insert-1, false)
 		case slot.from < 0:
 			v, err = w.rewriteStruct(slot.value.fields, nil)
+		case slot.value == nil:
+			v = w.fieldValue(st, slot.from)
 		default:
-			v = fieldValue(st, slot.from, w.withDefault)
-			if slot.value != nil {
-				v, err = w.rewriteValue(slot.value, v)
-			}
+			v, err = w.rewriteField(slot.value, st, slot.from)
 		}
 		if err == nil {
 			err = checkNull(&fields[i], v)
@@ -198,6 +200,17 @@ func (w *rewriter) rewriteStruct(p *structPlan, st *data.StructValue) (data.Valu
 		vals[i] = v
 	}
 	return data.OfStruct(out), nil
+}
+
+// rewriteField rewrites field i of st. The nulls that it replaces in metadata and in masked fields are no losses.
+func (w *rewriter) rewriteField(p *valuePlan, st *data.StructValue, i int) (data.Value, error) {
+	s, masked := st.Schema(), p.leaf > 0 && w.purpose == maskPurpose
+	if masked || p.leaf == 0 && nulls.IsMetadata(s, s.Fields()[i].Name) {
+		counted := w.Holder
+		w.Holder = nulls.Holder{}
+		defer func() { w.Holder = counted }()
+	}
+	return w.rewriteValue(p, w.fieldValue(st, i))
 }
 
 func (w *rewriter) rewriteValue(p *valuePlan, v data.Value) (data.Value, error) {

@@ -119,16 +119,16 @@ func parseLongPath(path string) ([]pathStep, error) {
 // rewriter is a transform that works on what paths lead to (field.syntax.version
 // V2): a tree of paths, compiled once for a schema.
 type rewriter struct {
+	defaults
 	absence
 	side        side
 	purpose     string
 	root        node
 	op          leafOp   // nil when no path has a leaf
 	ins         inserter // nil when nothing is inserted
-	withDefault bool
-	keepWhole   bool // the record's struct stays optional and keeps its default
-	fillMissing bool // a field that a map lacks is put in
-	needsValue  bool // null is an error
+	keepWhole   bool     // the record's struct stays optional and keeps its default
+	fillMissing bool     // a field that a map lacks is put in
+	needsValue  bool     // null is an error
 	// schemaOfNull: the schema of a null changes as that of any other.
 	schemaOfNull bool
 	start        func(*data.Record) error

@@ -8,11 +8,11 @@ import (
 
 // setSchemaMetadata gives a schema another name or version.
 type setSchemaMetadata struct {
+	defaults
 	side                      side
 	name                      string
 	version                   int32
 	changeName, changeVersion bool
-	withDefault               bool
 	cache                     *data.SchemaCache[*data.Schema]
 	arena                     data.StructArena
 }
@@ -32,7 +32,7 @@ func setSchemaMetadataSpec() spec {
 			v, t.changeVersion = c.NullableLong("schema.version")
 			t.version = int32(v)
 			var err error
-			if t.withDefault, err = nullDefaults(c); err != nil {
+			if t.defaults, err = nullDefaults(c); err != nil {
 				return nil, err
 			}
 			if !t.changeName && !t.changeVersion {
@@ -62,7 +62,7 @@ func (t *setSchemaMetadata) Apply(r *data.Record) (bool, error) {
 	}
 	if st := value.Struct(); st != nil {
 		out, vals := t.arena.New(updated)
-		if err := copyStruct(vals, st, updated, t.withDefault); err != nil {
+		if err := t.copyStruct(vals, st, updated); err != nil {
 			return false, err
 		}
 		*value = data.OfStruct(out)
@@ -73,13 +73,13 @@ func (t *setSchemaMetadata) Apply(r *data.Record) (bool, error) {
 
 // copyStruct is copyFields for a struct whose own schema may have other fields
 // than the record's.
-func copyStruct(dst []data.Value, st *data.StructValue, s *data.Schema, withDefault bool) error {
+func (d *defaults) copyStruct(dst []data.Value, st *data.StructValue, s *data.Schema) error {
 	if sameFields(st.Schema(), s) {
-		return copyFields(dst, st, withDefault)
+		return d.copyFields(dst, st)
 	}
 	for i := range s.Fields() {
 		f := &s.Fields()[i]
-		v, err := field(st, f.Name, withDefault)
+		v, err := d.namedValue(st, f.Name)
 		if err != nil {
 			return err
 		}
@@ -91,13 +91,13 @@ func copyStruct(dst []data.Value, st *data.StructValue, s *data.Schema, withDefa
 	return nil
 }
 
-// field is Struct.get.
-func field(st *data.StructValue, name string, withDefault bool) (data.Value, error) {
+// namedValue is Struct.get.
+func (d *defaults) namedValue(st *data.StructValue, name string) (data.Value, error) {
 	f := st.Schema().Field(name)
 	if f == nil {
 		return data.Null, data.Errorf("%s is not a valid field name", name)
 	}
-	return fieldValue(st, f.Index, withDefault), nil
+	return d.fieldValue(st, f.Index), nil
 }
 
 // sameFields reports whether two struct schemas have the very same fields.

@@ -52,14 +52,6 @@ func requireFields(s *data.Schema) ([]data.Field, error) {
 	return s.Fields(), nil
 }
 
-// fieldValue reads slot i, with the field's default in place of null if wanted.
-func fieldValue(s *data.StructValue, i int, withDefault bool) data.Value {
-	if withDefault {
-		return s.GetAt(i)
-	}
-	return s.At(i)
-}
-
 // checkNull refuses a null for a required field, with or without default, as
 // Struct.put does. A value that comes out of a struct with the same field schema
 // needs no more of a check than this.
@@ -72,10 +64,10 @@ func checkNull(f *data.Field, v data.Value) error {
 
 // copyFields fills dst with the values of src, field by field under the same
 // schemas, with defaults in place of nulls if wanted.
-func copyFields(dst []data.Value, src *data.StructValue, withDefault bool) error {
+func (d *defaults) copyFields(dst []data.Value, src *data.StructValue) error {
 	for i, v := range src.Values() {
 		if v.IsNull() {
-			v = fieldValue(src, i, withDefault)
+			v = d.fieldValue(src, i)
 			if err := checkNull(&src.Schema().Fields()[i], v); err != nil {
 				return err
 			}

@@ -42,16 +42,16 @@ func (f timeForm) schema(optional bool) *data.Schema {
 
 // timestampConverter changes the form of one field, or of the whole.
 type timestampConverter struct {
+	defaults
 	absence
-	side        side
-	field       string
-	noField     bool // the setting is null
-	target      timeForm
-	format      *javatext.SimpleDateFormat
-	precision   string
-	withDefault bool
-	cache       *data.SchemaCache[*timestampPlan]
-	arena       data.StructArena
+	side      side
+	field     string
+	noField   bool // the setting is null
+	target    timeForm
+	format    *javatext.SimpleDateFormat
+	precision string
+	cache     *data.SchemaCache[*timestampPlan]
+	arena     data.StructArena
 }
 
 // timestampPlan is what becomes of the structs of one schema.
@@ -88,7 +88,7 @@ func newTimestampConverter(side side, c *configdef.Values) (connectors.Transform
 		cache: data.NewSchemaCache[*timestampPlan](cachedSchemas),
 	}
 	var err error
-	if t.withDefault, err = nullDefaults(c); err != nil {
+	if t.defaults, err = nullDefaults(c); err != nil {
 		return nil, err
 	}
 	for i, name := range timeForms {
@@ -197,7 +197,7 @@ func (t *timestampConverter) convertStruct(st *data.StructValue, plan *timestamp
 	}
 	out, vals := t.arena.New(plan.schema)
 	for i := range fields {
-		v := fieldValue(st, i, t.withDefault)
+		v := t.fieldValue(st, i)
 		if i == plan.slot {
 			form, err := formOfSchema(st.Schema().Fields()[i].Schema)
 			if err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/nulls"
 )
 
 // cachedTables is how many schemas of events the transform remembers results for: a sink
@@ -19,13 +20,14 @@ const debeziumPkg = "io.debezium.transforms."
 // unwrap is Debezium's ExtractNewRecordState: it puts a row in the place of the change
 // event that holds it as it was before and after the change.
 type unwrap struct {
+	defaults
+	lossReporter
 	deletes         deleteMode
 	keepTombstones  bool
 	route           string // the row's field that has the topic's name, "" for none
 	fields, headers []eventPath
 	dropper         *fieldDropper // nil without drop.fields.header.name
-	withDefault     bool
-	noEffect        []string // settings that are given and do nothing
+	noEffect        []string      // settings that are given and do nothing
 
 	tombstoneHeaders *data.HeaderAdder // nil for none
 	plans            *data.SchemaCache[*eventPlan]
@@ -50,7 +52,8 @@ var (
 )
 
 func newUnwrap(c *configdef.Values) (*unwrap, error) {
-	t := &unwrap{route: asGiven(c, "route.by.field"), withDefault: c.Bool(replaceNull), plans: data.NewSchemaCache[*eventPlan](cachedTables)}
+	t := &unwrap{route: asGiven(c, "route.by.field"), defaults: configuredDefaults(c.Bool(replaceNull)),
+		plans: data.NewSchemaCache[*eventPlan](cachedTables)}
 	t.readModes(c)
 	var err error
 	if t.fields, err = parseEventPaths(asGiven(c, addFields+".prefix"), c.List(addFields)); err != nil {
@@ -69,7 +72,8 @@ func newUnwrap(c *configdef.Values) (*unwrap, error) {
 		t.tombstoneHeaders = data.NewHeaderAdder(operations...)
 	}
 	if header := asGiven(c, "drop.fields.header.name"); trim(header) != "" {
-		t.dropper = &fieldDropper{header: header, fromKey: c.Bool("drop.fields.from.key"), compatible: c.Bool("drop.fields.keep.schema.compatible")}
+		t.dropper = &fieldDropper{defaults: t.defaults, header: header, fromKey: c.Bool("drop.fields.from.key"),
+			compatible: c.Bool("drop.fields.keep.schema.compatible")}
 	}
 	return t, nil
 }
@@ -142,7 +146,17 @@ func (t *unwrap) Apply(r *data.Record) (bool, error) {
 	if before := event.GetAt(plan.before); !before.IsNull() {
 		return t.deleted(r, plan, event, before)
 	}
-	return false, nil // the table was truncated
+	op, _ := event.Get("op")
+	t.dropped(r, op)
+	return false, nil
+}
+
+// dropped reports an event without a row if it is a truncation, unless the settings drop deletes.
+func (t *unwrap) dropped(r *data.Record, op data.Value) {
+	if op.Kind() == data.KindString && op.Str() == "t" && t.deletes != dropDelete {
+		t.changeDropped("ExtractNewRecordState", "a truncation", r.Topic,
+			"Delete the truncated rows in the destination. Empty a captured table with DELETE instead of TRUNCATE.")
+	}
 }
 
 // changed puts the row as it is now in the place of the event.
@@ -167,6 +181,9 @@ func (t *unwrap) changed(r *data.Record, plan *eventPlan, event *data.StructValu
 	out, err := plan.changed.row(&t.arena, event, row)
 	if err != nil {
 		return err
+	}
+	for _, i := range plan.changed.defaults {
+		nulls.Of(t).AddField(row, i)
 	}
 	if t.route != "" {
 		setTopic(r, out.At(plan.changed.topic))

@@ -48,6 +48,7 @@ func (t *unwrap) applySchemaless(r *data.Record) (bool, error) {
 		row, deleted = member(event, "before"), true
 	}
 	if row.IsNull() && member(event, "op").Str() != "d" || deleted && t.deletes == dropDelete {
+		t.dropped(r, member(event, "op"))
 		return false, nil // a truncation, or a delete that is to be dropped
 	}
 	if row.IsNull() {

@@ -10,10 +10,10 @@ const valueToKeyPurpose = "copying fields from value to key"
 
 // valueToKey makes the key out of fields of the value.
 type valueToKey struct {
-	fields      []string
-	withDefault bool
-	cache       *data.SchemaCache[*keyPlan]
-	arena       data.StructArena
+	defaults
+	fields []string
+	cache  *data.SchemaCache[*keyPlan]
+	arena  data.StructArena
 }
 
 // keyPlan is the key's schema for the values of one schema.
@@ -32,11 +32,11 @@ func valueToKeySpec() spec {
 			replaceNullKey(), syntaxKey(),
 		},
 		transform: func(_ side, c *configdef.Values) (connectors.Transformation, error) {
-			withDefault, err := nullDefaults(c)
+			d, err := nullDefaults(c)
 			if err != nil {
 				return nil, err
 			}
-			t := &valueToKey{fields: c.List("fields"), withDefault: withDefault, cache: data.NewSchemaCache[*keyPlan](cachedSchemas)}
+			t := &valueToKey{fields: c.List("fields"), defaults: d, cache: data.NewSchemaCache[*keyPlan](cachedSchemas)}
 			if usesPaths(c) {
 				return t.withPaths()
 			}
@@ -74,7 +74,7 @@ func (t *valueToKey) Apply(r *data.Record) (bool, error) {
 	}
 	key, vals := t.arena.New(plan.schema)
 	for i, from := range plan.from {
-		v := fieldValue(st, from, t.withDefault)
+		v := t.fieldValue(st, from)
 		if err := checkNull(&plan.schema.Fields()[i], v); err != nil {
 			return false, err
 		}

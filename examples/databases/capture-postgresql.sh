@@ -11,7 +11,8 @@ start_servers postgresql
 url=$(cat "$dir/urls")
 address=postgresql://postgres@127.0.0.1:$(port "$url")/g
 sql() { psql -X -q -v ON_ERROR_STOP=1 "$address" "$@"; }
-sql -f examples/databases/accounts.sql -c 'CREATE TABLE accounts_copy (LIKE accounts INCLUDING ALL)'
+sql -f examples/databases/accounts.sql -f examples/databases/status.sql \
+  -c 'CREATE TABLE accounts_copy (LIKE accounts INCLUDING ALL)'
 
 # The example's files, with the address of this server.
 capture_settings "$url" >"$dir/postgresql-changes.properties"

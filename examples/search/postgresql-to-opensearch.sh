@@ -13,7 +13,7 @@ postgresql=$(sed -n 1p "$dir/urls") opensearch=$(sed -n 2p "$dir/urls")
 address=postgresql://postgres@127.0.0.1:$(port "$postgresql")/g
 search="$opensearch/shop.public.accounts/_search?size=100"
 sql() { psql -X -q -v ON_ERROR_STOP=1 "$address" "$@"; }
-sql -f examples/databases/accounts.sql
+sql -f examples/databases/accounts.sql -f examples/databases/status.sql
 
 # The example's files, with the addresses of these servers.
 capture_settings "$postgresql" >"$dir/changes.properties"
@@ -27,7 +27,8 @@ documents() {
 WITH documents AS (
   SELECT (hit ->> '_id')::integer AS id, (hit #>> '{_source,owner}')::varchar AS owner,
     (hit #>> '{_source,balance}')::decimal(12,2) AS balance,
-    timestamp 'epoch' + ((hit #>> '{_source,changed}') || ' microseconds')::interval AS changed
+    timestamp 'epoch' + ((hit #>> '{_source,changed}') || ' microseconds')::interval AS changed,
+    (hit #>> '{_source,status}')::varchar AS status
   FROM json_array_elements(:'response'::json #> '{hits,hits}') AS hit)
 $2;
 SQL

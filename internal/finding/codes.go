@@ -12,7 +12,10 @@ const (
 const ()
 
 // The codes of converters and transforms.
-const ()
+const (
+	NullReplaced  = "null_replaced"
+	ChangeDropped = "change_dropped"
+)
 
 // The codes of the file connectors.
 const ()

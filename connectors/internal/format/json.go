@@ -9,6 +9,7 @@ import (
 // JSONOptions are the settings of JsonConverter that affect its output without schemas.
 type JSONOptions struct {
 	NumericDecimals bool // decimal.format=NUMERIC
+	KeepNulls       bool // replace.null.with.default=false
 }
 
 // JSON encodes values as JsonConverter does with schemas.enable=false. It is not safe for concurrent use.
@@ -22,6 +23,9 @@ func NewJSON(o JSONOptions) *JSON {
 	config := map[string]string{json.SchemasEnableSetting: "false"}
 	if o.NumericDecimals {
 		config[json.DecimalSetting] = "NUMERIC"
+	}
+	if o.KeepNulls {
+		config[json.ReplaceNullSetting] = "false"
 	}
 	converter, err := json.New(config, false)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/troupeio/troupe/connectors/internal/batch"
 	"github.com/troupeio/troupe/connectors/internal/format"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/httpclient"
 )
 
@@ -44,8 +45,9 @@ type destination struct {
 
 	hasContentType bool
 
-	json    *format.JSON // owned by Encode, as is keyText
+	json    *format.JSON // owned by Encode, as are keyText and losses
 	keyText []byte
+	losses  *finding.Stage
 }
 
 // Encode implements [batch.Destination]. In a batch, every body begins with the separator.
@@ -60,7 +62,9 @@ func (d *destination) Encode(_ context.Context, r *data.Record, item *batch.Item
 	case kind == data.KindBytes:
 		item.Body = append(item.Body, r.Value.Bytes()...)
 	case kind == data.KindStruct, kind == data.KindMap:
-		item.Body, err = d.json.Append(item.Body, r.ValueSchema, r.Value)
+		if item.Body, err = d.json.Append(item.Body, r.ValueSchema, r.Value); err == nil {
+			d.losses.Scan(r.ValueSchema, r.Value)
+		}
 	case r.Value.IsNull():
 		const hint = ". To skip tombstones, add the transform Filter with the predicate RecordIsTombstone"
 		err = advice.Hinted(data.Errorf("the record is a tombstone, which has no body to post"+hint), hint,

@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/batch"
 	"github.com/troupeio/troupe/connectors/internal/format"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 const (
@@ -22,6 +24,7 @@ const (
 type task struct {
 	*batch.Buffer
 	endpoint *endpoint
+	losses   *finding.Stage
 }
 
 // Start implements [connectors.SinkTask].
@@ -66,9 +69,16 @@ func (t *task) Start(_ context.Context, tc connectors.SinkTaskContext, config ma
 	}
 	o.MaxBuffered = max(minBuffered, 2*o.MaxItems*o.MaxInFlight)
 	buffer := batch.New(tc, d, o)
-	t.Buffer = buffer
+	t.Buffer, t.losses = buffer, finding.NewSinkStage(tc, finding.RemoveDefault())
+	d.losses = t.losses
 	connectors.RegisterMetrics(tc, func() []connectors.Metric { return buffer.Metrics("troupe_http_sink") })
 	return nil
+}
+
+// Put implements [connectors.SinkTask].
+func (t *task) Put(ctx context.Context, records []data.Record) error {
+	defer t.losses.Report()
+	return t.Buffer.Put(ctx, records)
 }
 
 // hasValue reports whether a setting equals word, in any case.

@@ -3,6 +3,7 @@
 package aiven
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/troupeio/troupe/codec/configdef"
@@ -36,6 +37,8 @@ func (d Dialect) Options(v *configdef.Values, tc connectors.SinkTaskContext) eng
 	o := engine.Options{Layout: l, CutAtCommit: true, Overwrite: !l.name.has(offsetVariable),
 		Identity: l.name.text + "\n" + sink.Identity(v, d.bucketSetting(v), "file.max.records",
 			"format.output.type", either(v, "file.name.timestamp.timezone"), either(v, "file.name.timestamp.source"))}
+	fields, _ := parseFields(v.List(either(v, "format.output.fields"))) // checked by the definition
+	o.WritesKeys, o.WritesValues = slices.Contains(fields, keyField), slices.Contains(fields, valueField)
 	if l.name.has(timeVariable) && !l.eventTime || l.name.has(dateVariable) {
 		o.ClockPeriod = func(clock int64) int64 { return clock / quarterHour }
 	}

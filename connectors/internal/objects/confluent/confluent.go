@@ -38,6 +38,7 @@ func (d Dialect) format(v *configdef.Values, p part) string {
 func (d Dialect) Options(v *configdef.Values, tc connectors.SinkTaskContext) engine.Options {
 	l := d.newLayout(v, tc)
 	o := engine.Options{Layout: l, Identity: d.identity(v, l),
+		WritesKeys: parts[engine.Keys].stored(v), WritesValues: true,
 		FlushSize: max(v.Int("flush.size"), 1), MaxObjects: v.Int("partitioner.max.open.files")}
 	if interval := v.Long("rotate.schedule.interval.ms"); interval > 0 {
 		zone, _ := joda.LoadZone(v.String("timezone")) // checked by the definition

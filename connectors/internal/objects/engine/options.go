@@ -21,6 +21,9 @@ type Options struct {
 	MetricPrefix string
 
 	Layout Layout
+	// WritesKeys and WritesValues report whether the objects hold those parts. Every format writes a field's default in
+	// place of null.
+	WritesKeys, WritesValues bool
 	// Identity is a stable rendering of the settings that decide names and contents. Plans hold its hash.
 	Identity string
 

@@ -15,6 +15,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine/spool"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 const (
@@ -37,6 +38,7 @@ type task struct {
 	reporter  connectors.ErrantRecordReporter // may be nil
 	replaying bool
 	options   Options
+	losses    *finding.Stage
 
 	uploader *uploader // nil until Start has succeeded
 	spool    *spool.Spool
@@ -75,6 +77,7 @@ func (t *task) Start(_ context.Context, tc connectors.SinkTaskContext, config ma
 	t.tc, t.log, t.reporter, t.replaying = tc, tc.Log(), tc.ErrantRecords(), connectors.Replaying(tc)
 	t.partitions = make(map[connectors.TopicPartition]*partition)
 	t.origins = make(map[connectors.TopicPartition]connectors.TopicPartition)
+	t.losses = finding.NewSinkStage(tc, finding.RemoveDefault())
 	t.nextDeadline = math.MaxInt64
 	t.spool = spool.New(func() (spool.File, error) { return t.spillFile(connectors.SpillDir(tc)) })
 	t.waits = &waits{tc: tc}
@@ -115,6 +118,7 @@ func (t *task) Put(ctx context.Context, records []data.Record) error {
 		if err := t.awaitCapacity(ctx); err != nil {
 			return err
 		}
+		t.reportNulls(records)
 		if t.failure = t.append(ctx, records); t.failure != nil {
 			return t.failure
 		}
@@ -127,6 +131,20 @@ func (t *task) Put(ctx context.Context, records []data.Record) error {
 		t.tc.Timeout(time.Duration(min(max(t.nextDeadline-t.clock, 1), surveyEvery)) * time.Millisecond)
 	}
 	return nil
+}
+
+// reportNulls reports the nulls that the formats replace in the records.
+func (t *task) reportNulls(records []data.Record) {
+	for i := range records {
+		r := &records[i]
+		if t.options.WritesKeys {
+			t.losses.Scan(r.KeySchema, r.Key)
+		}
+		if t.options.WritesValues {
+			t.losses.Scan(r.ValueSchema, r.Value)
+		}
+	}
+	t.losses.Report()
 }
 
 func (t *task) append(ctx context.Context, records []data.Record) error {

@@ -39,6 +39,7 @@ type Task struct {
 	parents parentWaits
 
 	shapes shapes
+	nulls  *nullWatch // nil if nulls are written as they are
 	warned map[warning]bool
 
 	defined bool // the present transaction changed a table
@@ -51,7 +52,7 @@ type Task struct {
 // Start readies the task. It connects with the first records, so that a database that is
 // away does not keep the task from starting.
 func Start(_ context.Context, tc connectors.SinkTaskContext, c Config) (*Task, error) {
-	t := &Task{c: c, tc: tc, log: tc.Log(), retries: c.Retries, looked: time.Now(),
+	t := &Task{c: c, tc: tc, log: tc.Log(), retries: c.Retries, looked: time.Now(), nulls: newNullWatch(tc, &c),
 		topics: make(map[string]*target), targets: make(map[database.Name]*target)}
 	var err error
 	if t.session, err = newSession(&t.c); err == nil && c.OffsetTable != "" && !connectors.Replaying(tc) { // the offsets of dead letters are those of long ago
@@ -96,6 +97,9 @@ func (t *Task) Put(ctx context.Context, records []data.Record) error {
 		t.looked = time.Now()
 	}
 	defer func() { t.records = nil; t.release() }()
+	if err := t.reportNulls(ctx); err != nil {
+		return err
+	}
 	begun := time.Now()
 	for i := 0; ; i++ {
 		err := t.write(ctx)

@@ -18,6 +18,17 @@ func NewMapping(class settings.Class, s *data.Schema) Mapping {
 	return m
 }
 
+// KeepNulls removes the defaults that the server would index in place of null.
+func (m Mapping) KeepNulls() {
+	for name, member := range m {
+		if inner, ok := member.(Mapping); ok {
+			inner.KeepNulls()
+		} else if name == "null_value" {
+			delete(m, name)
+		}
+	}
+}
+
 // HasDate reports whether a schema has a Date field. The servers read its days as milliseconds.
 func HasDate(s *data.Schema) bool {
 	return contains(s, func(s *data.Schema) bool { return s.Logical() == data.LogicalDate })

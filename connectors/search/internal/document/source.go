@@ -33,10 +33,11 @@ type sourceWriter struct {
 }
 
 func newSourceWriter(c *settings.Config) *sourceWriter {
-	w := &sourceWriter{config: c, converter: format.NewJSON(format.JSONOptions{}),
+	w := &sourceWriter{config: c, converter: format.NewJSON(format.JSONOptions{KeepNulls: c.KeepNulls}),
 		differs: data.NewSchemaCache[bool](cachedSchemas)}
-	w.mapped = valuejson.Writer{Quote: json.AppendString, Date: appendDate, Decimal: appendDouble, Defaults: true,
-		Entries: w.writesEntries, FieldNames: data.NewSchemaCache[[]string](cachedSchemas)}
+	w.mapped = valuejson.Writer{Quote: json.AppendString, Date: appendDate, Decimal: appendDouble,
+		Defaults: !c.KeepNulls, Entries: w.writesEntries,
+		FieldNames: data.NewSchemaCache[[]string](cachedSchemas)}
 	if c.Stream != nil {
 		for _, name := range c.Stream.TimestampFields {
 			w.timestampFields = append(w.timestampFields, quote(name))

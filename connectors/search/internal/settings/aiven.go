@@ -40,7 +40,8 @@ func (c Class) aivenDef() *configdef.Def {
 	if c == Aiven3 {
 		keys = slices.Concat(keys, group(conversion, documents), group("Data Stream", streams),
 			group("Authentication", loginKeys()),
-			group(ownGroup, bulkBytesKeys(), apiKeyKeys(), tls, awsSigningKeys(), awsAccessKeys(), awsRoleKeys()))
+			group(ownGroup, bulkBytesKeys(), apiKeyKeys(), nullKeys(), tls, awsSigningKeys(), awsAccessKeys(),
+				awsRoleKeys()))
 		return configdef.New(keys...).AddRule(checkAuthentication).AddRule(c.checkTLS).AddRule(checkAivenUpsert)
 	}
 	documents = append(documents,
@@ -60,7 +61,7 @@ func (c Class) aivenDef() *configdef.Def {
 		group("AWS Access", awsAccessKeys()), group("AWS STS Access", awsRoleKeys()),
 		group("AWS Sig4 Authentication", awsSigningKeys()), group(conversion, documents),
 		group("Data Stream", streams), group("Topic to Existing Resource Mappings", resources),
-		group(ownGroup, bulkBytesKeys(), apiKeyKeys()))
+		group(ownGroup, bulkBytesKeys(), apiKeyKeys(), nullKeys()))
 	return configdef.New(keys...).AddRule(checkAuthentication).AddRule(c.checkTLS).AddRule(checkAivenUpsert).
 		AddRule(c.checkResources).AddRule(checkRouting)
 }

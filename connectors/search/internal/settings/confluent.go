@@ -77,7 +77,7 @@ func confluentDef() *configdef.Def {
 		group("Proxy", proxy),
 		group("Security", security, c.tlsKeys()),
 		group("Kerberos", kerberos),
-		group(ownGroup, apiKeyKeys(), awsSigningKeys(), awsAccessKeys(), awsRoleKeys()),
+		group(ownGroup, apiKeyKeys(), nullKeys(), awsSigningKeys(), awsAccessKeys(), awsRoleKeys()),
 	)...).AddRule(checkAuthentication).AddRule(c.checkTLS).AddRule(c.checkResources).
 		AddRule(checkConfluentTargets).AddRule(checkConfluentConnection)
 }

@@ -16,6 +16,7 @@ const (
 	UsernameKey       = "connection.username"
 	PasswordKey       = "connection.password"
 	APIKeyKey         = "troupe.api.key"
+	ReplaceNullKey    = "replace.null.with.default"
 	RegionKey         = "aws.region"
 	ReadTimeoutKey    = "read.timeout.ms"
 	KeyIgnoreKey      = "key.ignore"
@@ -141,6 +142,11 @@ func (c Class) documentKeys() []configdef.Key {
 func apiKeyKeys() []configdef.Key {
 	return []configdef.Key{keydef.Key(APIKeyKey, configdef.PasswordType, nil, medium, nil,
 		"An API key in its encoded form, for the header Authorization: ApiKey.")}
+}
+
+func nullKeys() []configdef.Key {
+	return []configdef.Key{keydef.Key(ReplaceNullKey, configdef.Boolean, true, low, nil,
+		"If true, a null field is written as the default of its schema. If false, it stays null.")}
 }
 
 func awsAccessKeys() []configdef.Key {

@@ -112,6 +112,7 @@ type Config struct {
 	IgnoreKey    Topics
 	IgnoreSchema Topics
 	CompactMaps  bool
+	KeepNulls    bool
 
 	IgnoredKeyID   IDSource // for the topics of IgnoreKey
 	GeneratedIDs   bool     // inserts have no id
@@ -166,6 +167,7 @@ func newConfig(class Class, v *configdef.Values) *Config {
 		IgnoreKey:    Topics{v.Bool(KeyIgnoreKey), v.List("topic.key.ignore")},
 		IgnoreSchema: Topics{v.Bool(SchemaIgnoreKey), v.List("topic.schema.ignore")},
 		CompactMaps:  v.Bool("compact.map.entries"),
+		KeepNulls:    !v.Bool(ReplaceNullKey),
 		Upsert:       word(v, class.WriteMethodKey()) == "upsert",
 		Tombstones:   Behavior(word(v, NullValuesKey)),
 		Tolerant:     commonconfig.Parse(config).Errors.TolerateAll,

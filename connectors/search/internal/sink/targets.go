@@ -85,7 +85,9 @@ func (ts *targets) prepare(ctx context.Context, t *target, r *data.Record) error
 	var mapping document.Mapping
 	isObject := document.IsObject(r.Value)
 	if isObject && !t.IgnoreSchema && r.ValueSchema != nil {
-		mapping = document.NewMapping(ts.config.Class, r.ValueSchema)
+		if mapping = document.NewMapping(ts.config.Class, r.ValueSchema); ts.config.KeepNulls {
+			mapping.KeepNulls()
+		}
 		ts.warnOfDates(t, r.ValueSchema)
 	}
 	if !t.created {

@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/connectors/search/internal/document"
 	"github.com/troupeio/troupe/connectors/search/internal/server"
 	"github.com/troupeio/troupe/connectors/search/internal/settings"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // Task writes records as documents.
@@ -20,6 +21,7 @@ type Task struct {
 	window *replayWindow
 	owner  *ownership
 	buffer *batch.Buffer
+	losses *finding.Stage // nil if nulls are kept
 }
 
 // Start reads the settings. It does not connect.
@@ -36,7 +38,10 @@ func (t *Task) Start(_ context.Context, tc connectors.SinkTaskContext, config ma
 		return err
 	}
 	t.window, t.owner = newReplayWindow(tc), newOwnership(tc)
-	d := &destination{config: c, client: t.client, policy: p, window: t.window, owner: t.owner,
+	if !c.KeepNulls {
+		t.losses = finding.NewSinkStage(tc, finding.KeepNulls(settings.ReplaceNullKey, "false"))
+	}
+	d := &destination{losses: t.losses, config: c, client: t.client, policy: p, window: t.window, owner: t.owner,
 		encoder: document.NewEncoder(c), targets: &targets{config: c, client: t.client, log: tc.Log()}}
 	t.buffer = batch.New(tc, d, batch.Options{
 		MaxItems: c.BatchRecords, MaxBytes: max(c.BatchBytes, 0), Linger: c.Linger, MaxInFlight: c.InFlight,
@@ -62,6 +67,7 @@ func (t *Task) Put(ctx context.Context, records []data.Record) error {
 	t.window.complete(ctx)
 	t.window.advance(records)
 	t.owner.begin(records)
+	defer t.losses.Report()
 	return t.buffer.Put(ctx, records)
 }
 
@@ -88,8 +94,8 @@ func (t *Task) Stop(ctx context.Context) error {
 	return t.buffer.Stop(ctx)
 }
 
-// destination implements [batch.Destination]. Encode owns encoder and targets; the other fields are safe for
-// concurrent use.
+// destination implements [batch.Destination]. Encode owns encoder, targets and losses; the other fields are
+// safe for concurrent use.
 type destination struct {
 	config  *settings.Config
 	client  *server.Client
@@ -98,6 +104,7 @@ type destination struct {
 	owner   *ownership
 	encoder *document.Encoder
 	targets *targets
+	losses  *finding.Stage // may be nil
 }
 
 // tagVersioned is the [batch.Item.Tag] of an action with an external version.
@@ -115,6 +122,9 @@ func (d *destination) Encode(ctx context.Context, r *data.Record, item *batch.It
 	body, action, err := d.encoder.Append(item.Body, t, r)
 	if err != nil {
 		return d.policy.invalid(r, err)
+	}
+	if d.losses != nil {
+		d.losses.Scan(r.ValueSchema, r.Value)
 	}
 	item.Body, item.Target = body, t.Name
 	if action.ID != nil {
