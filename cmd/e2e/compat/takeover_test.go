@@ -99,6 +99,9 @@ func TestTakeover(t *testing.T) {
 	troupe := v.Troupe()
 	v.flows(troupe)
 	v.runsWhatItCan(troupe)
+	// Kafka Connect must tolerate this record in the status topic.
+	troupe.Request(200, "POST", harness.ConnectorPath("source")+"/findings", map[string]any{
+		"findings": []map[string]string{{"kind": "loss", "code": "other", "subject": "in", "message": "Lines are missing."}}})
 	troupe.Shutdown()
 	atReturn := len(harness.FileLines(v.out))
 	if got := v.keptRecords(); !slices.Equal(got, kept) {
