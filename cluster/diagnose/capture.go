@@ -1,19 +1,23 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/troupeio/troupe/cluster"
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 const (
-	// muchWAL is the amount of retained WAL that gets a warning.
+	// muchWAL is the amount of retained WAL that is a risk.
 	muchWAL = 1 << 30
-	// purgeNoticeIdle is how long before the purge of its binlog a connector that does not read gets a warning.
+	// purgeNoticeIdle is how long before the purge of its binlog a connector that does not read is at risk.
 	purgeNoticeIdle = 24 * time.Hour
 	// purgeNoticeReading is the same for a connector that reads. It is short, because some servers keep binlogs for
 	// only a few hours.
@@ -23,14 +27,13 @@ const (
 // addCapture adds the class that runs and the state of change data capture to a diagnosis that has its health.
 func (f *Facts) addCapture(e *cluster.Explanation) {
 	report := capture.Report{Log: f.Database.Log}
-	warnings, known := f.Database.Warnings, f.Database.Log != nil
+	known := f.Database.Log != nil
 	for _, r := range f.Reports {
 		if c := r.Capture; c != nil {
 			report.Signals, report.Snapshot, known = c.Signals, c.Snapshot, true
 			if c.Log != nil {
 				report.Log = c.Log
 			}
-			warnings = slices.Concat(warnings, c.Warnings)
 		}
 	}
 	if known {
@@ -43,20 +46,43 @@ func (f *Facts) addCapture(e *cluster.Explanation) {
 		if note := f.logNote(l); note != "" {
 			e.Notes = append(e.Notes, note)
 		}
-		if message := f.logRisk(l); message != "" {
-			e.Warnings = append(e.Warnings, cluster.Warning{Message: message + " " + logCure(l, e.Health, &report)})
-		}
 	}
 	for _, r := range f.Reports {
 		if note := sentence(r.ClassNote); note != "" && !slices.Contains(e.Notes, note) {
 			e.Notes = append(e.Notes, note)
 		}
 	}
-	for _, w := range warnings {
-		if w := (cluster.Warning{Setting: w.Setting, Message: w.Message}); !slices.Contains(e.Warnings, w) {
-			e.Warnings = append(e.Warnings, w)
+}
+
+// captureRisks returns the risks of change data capture that no task lists as such. e has its health and its capture.
+func (f *Facts) captureRisks(e *cluster.Explanation) (out []finding.Entry) {
+	add := func(risk connectors.Finding) {
+		risk.Count, risk.First, risk.Last = 1, f.Now, f.Now
+		out = append(out, finding.NewEntry(finding.Risk, risk))
+	}
+	if c := e.Capture; c != nil && c.Log != nil {
+		if code, message := f.logRisk(c.Log); code != "" {
+			add(connectors.Finding{Code: code, Subject: cmp.Or(c.Log.Slot, c.Log.File), Message: message,
+				Cure: advice.Outside(logCure(c.Log, e.Health, c))})
 		}
 	}
+	for _, risk := range f.Database.Risks {
+		add(risk)
+	}
+	for _, r := range f.Reports {
+		if r.Capture == nil || len(r.Risks) > 0 {
+			continue
+		}
+		// A node of Troupe 0.2 reports only warnings. Their texts are all that distinguishes them.
+		for _, w := range r.Capture.Warnings {
+			risk := connectors.Finding{Code: finding.CaptureSetup, Subject: w.Message, Message: w.Message}
+			if w.Setting != "" {
+				risk.Cure.Edit = []string{w.Setting}
+			}
+			add(risk)
+		}
+	}
+	return out
 }
 
 func snapshotNote(s *capture.Snapshot) string {
@@ -101,8 +127,8 @@ func (f *Facts) when(t time.Time) string {
 	return "in " + duration(t.Sub(f.Now))
 }
 
-// logRisk describes a log that endangers the database's disk or the connector's position, or returns "".
-func (f *Facts) logRisk(l *capture.Log) string {
+// logRisk describes a log that endangers the database's disk or the connector's position. code is "" if it does not.
+func (f *Facts) logRisk(l *capture.Log) (code, message string) {
 	notice := purgeNoticeIdle
 	if slices.ContainsFunc(f.Reports, func(r cluster.TaskReport) bool {
 		return r.State == "RUNNING" && len(r.Waits) == 0
@@ -111,17 +137,17 @@ func (f *Facts) logRisk(l *capture.Log) string {
 	}
 	switch {
 	case l.SafeBytes != nil && *l.SafeBytes < l.RetainedBytes:
-		return fmt.Sprintf("Replication slot %s retains %s of WAL, and the server invalidates it after another %s "+
-			"(max_slot_wal_keep_size). The connector would then need a new snapshot.", l.Slot, size(l.RetainedBytes),
-			size(*l.SafeBytes))
+		return finding.PositionAtRisk, fmt.Sprintf("Replication slot %s retains %s of WAL, and the server invalidates "+
+			"it after another %s (max_slot_wal_keep_size), which loses the unread changes.", l.Slot,
+			size(l.RetainedBytes), size(*l.SafeBytes))
 	case l.RetainedBytes >= muchWAL:
-		return fmt.Sprintf("Replication slot %s retains %s of WAL, which can fill the database's disk.", l.Slot,
-			size(l.RetainedBytes))
+		return finding.WALRetained, fmt.Sprintf("Replication slot %s retains %s of WAL, which can fill the database's "+
+			"disk.", l.Slot, size(l.RetainedBytes))
 	case !l.PurgeAt.IsZero() && l.PurgeAt.Sub(f.Now) < notice:
-		return fmt.Sprintf("The server may purge binlog %s %s. The connector still needs it, and would then need a "+
-			"new snapshot.", l.File, f.when(l.PurgeAt))
+		return finding.PositionAtRisk, fmt.Sprintf("The connector still needs binlog %s, which the server may purge %s.",
+			l.File, f.when(l.PurgeAt))
 	}
-	return ""
+	return "", ""
 }
 
 // logCure returns the advice that follows [Facts.logRisk].

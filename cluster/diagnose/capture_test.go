@@ -9,6 +9,7 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 func TestCapture(t *testing.T) {
@@ -24,7 +25,11 @@ func TestCapture(t *testing.T) {
 	found := func(findings capture.Findings) change {
 		return func(f *Facts, _ *cluster.TaskReport) { f.Database = findings }
 	}
-	noKey := []capture.Warning{{Message: "Table t has no key."}}
+	noKey := []connectors.Finding{{Code: finding.UnsafeKey, Subject: "t", Message: "Table t has no key."}}
+	asWarning := []capture.Warning{{Message: "Table t has no key."}}
+	listed := func(_ *Facts, r *cluster.TaskReport) {
+		r.Risks = []finding.Entry{finding.NewEntry(finding.Risk, noKey[0])}
+	}
 	for _, row := range []struct {
 		name            string
 		changes         []change
@@ -40,7 +45,7 @@ func TestCapture(t *testing.T) {
 		{name: "much WAL while paused", changes: []change{reports(capture.Report{Log: slot(1 << 30)}), paused},
 			notes: `.*`, warnings: `.*1\.0 GB.* Resume the connector\. .*pg_drop_replication_slot\.`},
 		{name: "much WAL after a failure",
-			changes: []change{taskIs("FAILED", "x"), found(capture.Findings{Log: slot(2 << 30), Warnings: noKey})},
+			changes: []change{taskIs("FAILED", "x"), found(capture.Findings{Log: slot(2 << 30), Risks: noKey})},
 			notes:   `.*2\.0 GB of WAL\.`, warnings: `.* Fix the problem .*\|Table t has no key\.`},
 		{name: "near the limit",
 			changes: []change{reports(capture.Report{Log: &capture.Log{Slot: "s", RetainedBytes: 60 << 20,
@@ -58,17 +63,25 @@ func TestCapture(t *testing.T) {
 			notes: `The offset is in binlog b\.7, which the server may purge in 5 hours\.`},
 		{name: "short retention while paused",
 			changes: []change{reports(capture.Report{Log: binlog(5 * time.Hour)}), paused},
-			notes:   `.*`, warnings: `The server may purge binlog b\.7 in 5 hours\..* Resume .*binlog_expire.*`},
+			notes:   `.*`, warnings: `.*binlog b\.7, which .* in 5 hours\. Resume .*binlog_expire.*`},
 		{name: "expired binlog", changes: []change{reports(capture.Report{Log: binlog(-time.Hour)})},
 			notes: `.* at any time\.`, warnings: `.*far behind.*`},
 		{name: "a warning from both sources",
-			changes:  []change{reports(capture.Report{Warnings: noKey}), found(capture.Findings{Warnings: noKey})},
+			changes: []change{reports(capture.Report{Warnings: asWarning}), listed,
+				found(capture.Findings{Risks: noKey})},
 			warnings: `Table t has no key\.`},
+		{name: "the warnings of an older node",
+			changes: []change{reports(capture.Report{Warnings: append(asWarning,
+				capture.Warning{Message: "Another."})})},
+			warnings: `Table t has no key\.\|Another\.`},
 	} {
 		e := Explain(factsWith(row.changes...))
 		var warnings []string
 		for _, w := range e.Warnings {
 			warnings = append(warnings, w.Message)
+		}
+		if len(e.Findings) != len(warnings) {
+			t.Errorf("%s: the findings are %+v", row.name, e.Findings)
 		}
 		notes := strings.Join(e.Notes, "|")
 		for _, c := range [][2]string{{row.notes, notes}, {row.warnings, strings.Join(warnings, "|")}} {

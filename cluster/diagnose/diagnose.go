@@ -70,13 +70,9 @@ var states = []string{"FAILED", "RESTARTING", "UNASSIGNED", "STALLED", "WAITING"
 
 // Explain returns the diagnosis of a connector.
 func Explain(f Facts) cluster.Explanation {
-	findings := f.findings()
 	out := cluster.Explanation{Name: f.Name, Type: f.Kind, State: "RUNNING", Health: cluster.HealthRunning,
-		Cause: advice.None, Reasons: f.reasons(findings), Findings: findings, Dismissals: f.Dismissals,
+		Cause: advice.None, Reasons: f.reasons(f.findings()), Dismissals: f.Dismissals,
 		Warnings: []cluster.Warning{}, Silent: append([]string{}, f.Cluster.Silent...)}
-	for _, e := range findings {
-		out.Warnings = append(out.Warnings, cluster.WarningOf(e))
-	}
 	if d := f.DeadLetters; d != nil {
 		out.DeadLetters, out.DeadLettersCapped, out.DeadLettersDiscarded = new(d.Count), d.Capped, d.Discarded
 	}
@@ -96,6 +92,10 @@ func Explain(f Facts) cluster.Explanation {
 	}
 	out.Healthy = healthy(out.Health)
 	f.addCapture(&out)
+	out.Findings = f.findings(f.captureRisks(&out)...)
+	for _, e := range out.Findings {
+		out.Warnings = append(out.Warnings, cluster.WarningOf(e))
+	}
 	return out
 }
 

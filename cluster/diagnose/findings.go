@@ -9,9 +9,9 @@ import (
 	"github.com/troupeio/troupe/internal/finding"
 )
 
-// findings returns the losses and risks to display.
-func (f *Facts) findings() []finding.Entry {
-	all := slices.Concat(f.Losses, f.Risks)
+// findings returns the losses and risks to display, including further risks.
+func (f *Facts) findings(further ...finding.Entry) []finding.Entry {
+	all := slices.Concat(f.Losses, f.Risks, further)
 	for _, r := range f.Reports {
 		all = append(all, r.Risks...)
 	}

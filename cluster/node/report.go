@@ -15,6 +15,7 @@ import (
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
 	"github.com/troupeio/troupe/internal/commonconfig"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // local implements [inspect.Local] on this node's worker.
@@ -104,26 +105,24 @@ func (h local) report(t *worker.TaskInfo, now time.Time) cluster.TaskReport {
 	if parts := t.Parts.Load(); parts != nil {
 		r.ClassNote = h.hide(parts.ClassNote)
 	}
-	r.Capture = h.captureReport(t)
 	if published := m.Published.Load(); published != nil {
 		for _, risk := range published.Risks.List() {
 			r.Risks = append(r.Risks, risk.Hide(h.hide))
 		}
+		r.Capture = captureReport(&published.Board, r.Risks)
 	}
 	return r
 }
 
-// captureReport returns the report that the task's current run has published, or nil.
-func (h local) captureReport(t *worker.TaskInfo) *capture.Report {
-	published := t.Metrics.Published.Load()
-	if published == nil {
+// captureReport returns the report of a change data capture task with its risks as warnings, or nil for another task.
+func captureReport(board *capture.Board, risks []finding.Entry) *capture.Report {
+	report := board.Report()
+	if report == nil {
 		return nil
 	}
-	report := published.Board.Report()
-	if report != nil {
-		for i := range report.Warnings {
-			report.Warnings[i].Message = h.hide(report.Warnings[i].Message)
-		}
+	for _, risk := range risks {
+		w := cluster.WarningOf(risk)
+		report.Warnings = append(report.Warnings, capture.Warning{Setting: w.Setting, Message: w.Message})
 	}
 	return report
 }

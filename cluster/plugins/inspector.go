@@ -2,10 +2,10 @@ package plugins
 
 import (
 	"context"
-	"slices"
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // inspector returns the connector of a configuration if it is built in and can examine its database, or else nil.
@@ -42,9 +42,8 @@ func (p *Catalog) Inspect(ctx context.Context, config map[string]string,
 		return capture.Findings{}, p.HideSecrets(err)
 	}
 	hide := p.Resolver.HideOf(config)
-	found.Warnings = slices.Clone(found.Warnings)
-	for i := range found.Warnings {
-		found.Warnings[i].Message = hide(found.Warnings[i].Message)
+	for i, f := range found.Risks {
+		found.Risks[i] = finding.Normalize(f, hide)
 	}
 	return found, nil
 }

@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -143,8 +142,8 @@ func (d *doctor) examineCapture(ctx context.Context, c *connectorReport, catalog
 	if err != nil && !c.has(levelProblem) {      // validation has probably reported the same error
 		c.add(levelNotChecked, "database", err.Error(), "")
 	}
-	for _, w := range found.Warnings {
-		c.add(levelNote, cmp.Or(w.Setting, "database"), w.Message, "")
+	for _, f := range found.Risks {
+		c.add(levelNote, "database", strings.TrimSpace(f.Message+" "+f.Cure.Text), "")
 	}
 }
 

@@ -142,6 +142,7 @@ func TestChangesThatTheBinlogLacks(t *testing.T) {
 			t.Errorf("the error has a value of the table: %v", task.Err)
 		}
 		r.stop(task)
-		r.start("event.processing.failure.handling.mode", "warn").Expect("c3").Logs("binlog_format")
+		r.start("event.processing.failure.handling.mode", "warn").Expect("c3").Logs("binlog_format").
+			Logs("Rows of " + r.server.Name + ".a may be missing")
 	})
 }

@@ -72,7 +72,8 @@ func TestRestoredServer(t *testing.T) {
 		r.start().Fails(connectors.Configuration, "already in Kafka", "when_needed")
 		r.exec("INSERT INTO a VALUES (2, REPEAT('x', 1000))", "INSERT INTO a VALUES (3, '')")
 		r.start().Fails(connectors.Configuration, "replaced that file")
-		r.start("snapshot.mode", "when_needed").Expect("r2 r3")
+		r.start("snapshot.mode", "when_needed").Expect("r2 r3").
+			Lost("deletes_missed the captured tables", "rows_missing g.a")
 	})
 }
 

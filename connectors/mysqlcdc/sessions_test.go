@@ -44,12 +44,27 @@ func TestHiddenInvisibleKey(t *testing.T) {
 	}
 }
 
-func TestAlterIgnoreWarnsOfDeletedRows(t *testing.T) {
+func TestAlterIgnoreReportsDeletedRows(t *testing.T) {
 	t.Parallel()
 	r := sharedRig(t, dbtest.KindMariaDB)
 	task := r.stream()
 	r.exec("INSERT INTO a VALUES (1, 'a'), (2, 'a')", "ALTER IGNORE TABLE a ADD UNIQUE (v(1))")
 	task.Expect("c1 c2").Logs("rows that the binlog does not list")
+	task.Lost("deletes_missed "+r.server.Name+".a", "rows_missing "+r.server.Name+".a")
+}
+
+func TestDroppedPartitionAndZeroDates(t *testing.T) {
+	t.Parallel()
+	r := sharedRig(t, dbtest.KindMariaDB)
+	table := r.server.Name + ".b"
+	task := r.stream("table.include.list", table)
+	task.Waits("No table matches")
+	r.exec("SET sql_mode = ''", "CREATE TABLE b (id INT PRIMARY KEY, d DATE NOT NULL DEFAULT '0000-00-00') "+
+		"PARTITION BY LIST (id) (PARTITION p VALUES IN (1), PARTITION q VALUES IN (2))",
+		"INSERT INTO b VALUES (1, '2000-01-01')")
+	task.Expect("c1").Lost().Until("the end of the wait", func() bool { return task.Context.Waits() == "" })
+	r.exec("INSERT INTO b (id) VALUES (2)", "ALTER TABLE b DROP PARTITION p")
+	task.Lost("column_value_lost "+table+".d", "deletes_missed "+table)
 }
 
 // The server is the test's own, because the statement would fail the other tests' connectors.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
@@ -92,6 +93,7 @@ func TestSlotAhead(t *testing.T) {
 		t.Errorf("the cause is %q", cause)
 	}
 	task = r.start("offset.mismatch.strategy", "trust_slot").expect("c3")
+	task.Lost("deletes_missed the captured tables", "rows_missing public.a")
 	if task.stop(); task.Context.Logged("are lost") != 1 {
 		t.Error("the gap was not logged")
 	}
@@ -167,7 +169,10 @@ func TestDiskRestoredAndWrittenPastTheOffset(t *testing.T) {
 	restore()
 	r.exec("INSERT INTO a VALUES (4)", "SELECT pg_switch_wal()", "INSERT INTO a VALUES (5)")
 	r.start().fails("has since recovered from a WAL that ended at")
-	r.start("snapshot.mode", "when_needed").expect("r1 r2 r4 r5").stop()
+	again := r.start("snapshot.mode", "when_needed").expect("r1 r2 r4 r5")
+	again.Lost("deletes_missed the captured tables", "rows_missing public.a")
+	again.stop()
+	again.Lost("deletes_missed the captured tables")
 	r.exec("INSERT INTO a VALUES (6)")
 	r.start().expect("c6").stop()
 }
@@ -175,8 +180,13 @@ func TestDiskRestoredAndWrittenPastTheOffset(t *testing.T) {
 func TestDropOnStop(t *testing.T) {
 	r := newRig(t)
 	r.config["slot.drop.on.stop"] = "true"
+	risks := Plugins()[0].NewConnector().(connectors.RiskAssessor).Risks(r.config)
+	if len(risks) != 1 || risks[0].Cure.Settings["slot.drop.on.stop"] != "false" {
+		t.Errorf("the risks are %+v", risks)
+	}
 	gapRig(r)
 	task := r.start().streaming()
+	task.Lost("deletes_missed the captured tables", "rows_missing public.a")
 	r.exec("INSERT INTO a VALUES (3)")
 	if task.expect("c3").stop(); task.Context.Logged("are lost. The task continues") != 1 || r.slotField("1") != "" {
 		t.Error("the gap was not logged, or the slot remains")
@@ -212,7 +222,7 @@ func TestSlotAheadOfDebeziumsOffset(t *testing.T) {
 	lsn, _ := r.offset.Get("lsn")
 	r.offset = data.NewStringMap("lsn", lsn, "lsn_proc", lsn, "lsn_commit", lsn)
 	r.exec("SELECT pg_replication_slot_advance('$slot', pg_current_wal_lsn())", "INSERT INTO a VALUES (3)")
-	if r.start().expect("c3").Context.Logged("the offset is not Troupe's") != 1 {
+	if r.start().expect("c3").Lost().Context.Logged("the offset is not Troupe's") != 1 {
 		t.Error("the gap was not logged")
 	}
 }

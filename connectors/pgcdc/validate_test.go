@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
 )
 
@@ -22,14 +23,14 @@ func (r *rig) invalid(config, want map[string]string) {
 	}
 }
 
-// warns checks that the inspection has exactly one warning for each text.
+// warns checks that the inspection has exactly one risk for each text.
 func (r *rig) warns(config map[string]string, texts ...string) {
 	r.Helper()
 	found, err := Plugins()[0].NewConnector().(capture.Inspector).Inspect(r.Context(), config)
-	if err != nil || !slices.EqualFunc(found.Warnings, texts, func(w capture.Warning, text string) bool {
-		return strings.Contains(w.Message, text)
+	if err != nil || !slices.EqualFunc(found.Risks, texts, func(f connectors.Finding, text string) bool {
+		return strings.Contains(finding.Line(f), text)
 	}) {
-		r.Errorf("got %q, %v; want %q", found.Warnings, err, texts)
+		r.Errorf("got %+v, %v; want %q", found.Risks, err, texts)
 	}
 }
 
@@ -93,9 +94,43 @@ func TestPublicationWarnings(t *testing.T) {
 	r.warns(r.with(list, "public.(a|p1)", "skipped.operations", "t,d"),
 		"public.p1 are not captured", "public.a are not captured", "does not publish update,")
 	task := r.start(list, "public.a").streaming()
-	if task.Context.Logged("lacks these tables") != 1 || len(task.Context.Capture().Report().Warnings) != 2 {
-		t.Errorf("the task reports %q", task.Context.Capture().Report().Warnings)
+	if task.Context.Logged("lacks these tables") != 1 || len(task.Context.Risks()) != 2 {
+		t.Errorf("the task reports %+v", task.Context.Risks())
 	}
+}
+
+func TestWaitsWhileNoChangeCanCome(t *testing.T) {
+	for _, mode := range []string{"all_tables", "filtered"} {
+		t.Run(mode, func(t *testing.T) {
+			r := newRig(t)
+			r.config["publication.autocreate.mode"] = mode
+			r.warns(r.with("table.include.list", "a"), "Set table.include.list=public.a,")
+			task := r.start("table.include.list", "public.b")
+			task.Waits("No table matches")
+			r.exec("CREATE TABLE b (id int PRIMARY KEY)")
+			task.streaming().Until("the end of the wait", func() bool { return task.Context.Waits() == "" })
+			r.exec("INSERT INTO b VALUES (1)")
+			task.expect("c1").Lost()
+		})
+	}
+	t.Run("swapped", func(t *testing.T) {
+		r := newRig(t)
+		r.exec("CREATE PUBLICATION dbz_publication FOR TABLE a", "ALTER TABLE a RENAME TO old",
+			"CREATE TABLE a (id int PRIMARY KEY)")
+		task := r.start("table.include.list", "public.a")
+		task.streaming().Waits("Changes of public.a are not captured")
+		r.exec("ALTER PUBLICATION dbz_publication ADD TABLE a")
+		task.Until("the end of the wait", func() bool { return task.Context.Waits() == "" })
+	})
+}
+
+func TestOmittedColumnIsALoss(t *testing.T) {
+	r := newRig(t)
+	r.exec("ALTER TABLE a ADD words tsquery")
+	task := r.start("snapshot.mode", "initial").streaming()
+	task.Lost()
+	r.exec("INSERT INTO a VALUES (1, '', 'x')")
+	task.expect("c1").Lost("column_value_lost public.a.words")
 }
 
 func TestPublicationAndIdentitiesAreSetUp(t *testing.T) {

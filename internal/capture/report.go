@@ -1,11 +1,9 @@
 // Package capture connects change data capture tasks with the worker's operator tools. A task publishes the progress
-// of its snapshot, the state of the database's log and its warnings, and receives signals from REST.
+// of its snapshot and the state of the database's log, and receives signals from REST.
 package capture
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -56,7 +54,7 @@ type Log struct {
 	PurgeAt time.Time `json:"purge_at,omitzero"`
 }
 
-// Warning describes a risk in the database that does not stop the connector.
+// Warning is a risk in the form that REST and the nodes of Troupe 0.2 know.
 type Warning struct {
 	Setting string `json:"setting"` // the most closely related one, or ""
 	Message string `json:"message"` // full sentences, including the fix
@@ -68,13 +66,14 @@ type Report struct {
 	Signals  bool      `json:"signals"`
 	Snapshot *Snapshot `json:"snapshot,omitempty"`
 	Log      *Log      `json:"log,omitempty"`
+	// Warnings repeats the risks of the task. The node that runs the task fills it.
 	Warnings []Warning `json:"warnings,omitempty"`
 }
 
 // Findings are the result of an [Inspector].
 type Findings struct {
-	Log      *Log // nil: unknown, or the slot does not exist
-	Warnings []Warning
+	Log   *Log // nil: unknown, or the slot does not exist
+	Risks []connectors.Finding
 }
 
 // Inspector is a connector that can examine its database without a task.
@@ -96,7 +95,6 @@ type Board struct {
 	handler  Handler
 	snapshot *Snapshot
 	log      *Log
-	warnings map[string][]Warning // by source
 }
 
 // update changes the board of a task context, if it has one.
@@ -117,30 +115,12 @@ func SetSnapshot(tc any, s *Snapshot) { update(tc, func(b *Board) { b.snapshot =
 // SetLog publishes the state of the database's log; nil: it is unknown. l must not be modified afterwards.
 func SetLog(tc any, l *Log) { update(tc, func(b *Board) { b.log = l }) }
 
-// SetWarnings replaces the warnings of one source, which is any name that the task chooses for a check.
-func SetWarnings(tc any, source string, w []Warning) {
-	update(tc, func(b *Board) {
-		if len(w) == 0 {
-			delete(b.warnings, source)
-			return
-		}
-		if b.warnings == nil {
-			b.warnings = make(map[string][]Warning)
-		}
-		b.warnings[source] = slices.Clone(w)
-	})
-}
-
-// Report returns the published values, or nil if there are none. The caller may modify only its warnings.
+// Report returns the published values, or nil if there are none.
 func (b *Board) Report() *Report {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.handler == nil && b.snapshot == nil && b.log == nil && len(b.warnings) == 0 {
+	if b.handler == nil && b.snapshot == nil && b.log == nil {
 		return nil
 	}
-	r := &Report{Signals: b.handler != nil, Snapshot: b.snapshot, Log: b.log}
-	for _, source := range slices.Sorted(maps.Keys(b.warnings)) {
-		r.Warnings = append(r.Warnings, b.warnings[source]...)
-	}
-	return r
+	return &Report{Signals: b.handler != nil, Snapshot: b.snapshot, Log: b.log}
 }

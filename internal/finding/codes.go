@@ -24,7 +24,22 @@ const ()
 const ()
 
 // The codes of change data capture.
-const ()
+const (
+	RowsMissing        = "rows_missing"
+	DeletesMissed      = "deletes_missed"
+	RowsRepeated       = "rows_repeated"
+	ColumnValueLost    = "column_value_lost"
+	ChangesNotCaptured = "changes_not_captured"
+	NoTableMatches     = "no_table_matches"
+	SnapshotHindered   = "snapshot_hindered"
+	UnsafeKey          = "unsafe_key"
+	NoReplicaIdentity  = "no_replica_identity"
+	ColumnInexact      = "column_inexact"
+	ColumnNotMasked    = "column_not_masked"
+	PositionAtRisk     = "position_at_risk"
+	WALRetained        = "wal_retained"
+	CaptureSetup       = "capture_setup"
+)
 
 // The codes of the S3, search and HTTP connectors.
 const ()

@@ -96,6 +96,9 @@ func (e *Emitter) Emit(c *Change) error {
 			return err
 		}
 	}
+	if t.omitted != nil && p.last != 0 && c.After != nil {
+		t.reportOmitted()
+	}
 	if p == (parts{keyChange: p.keyChange}) {
 		e.Filtered(c.At)
 	} else {

@@ -57,6 +57,7 @@ var (
 	_ contract.OfflineValidator = (*connector)(nil)
 	_ contract.Warner           = (*connector)(nil)
 	_ contract.JarReplacement   = (*connector)(nil)
+	_ connectors.RiskAssessor   = (*connector)(nil)
 	_ capture.Inspector         = (*connector)(nil)
 )
 
@@ -160,6 +161,15 @@ func (c *connector) Warnings(config map[string]string) []string {
 	db, _ := c.check(config)
 	if w, ok := db.(warner); ok {
 		return w.Warnings()
+	}
+	return nil
+}
+
+// Risks implements [connectors.RiskAssessor].
+func (c *connector) Risks(config map[string]string) []connectors.Finding {
+	db, _ := c.check(config)
+	if a, ok := db.(assessor); ok {
+		return a.Risks()
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/capture"
 )
 
@@ -37,6 +38,8 @@ type (
 	}
 	// warner returns warnings about the settings without connecting. Each begins with its setting.
 	warner interface{ Warnings() []string }
+	// assessor returns the risks of the settings without connecting.
+	assessor interface{ Risks() []connectors.Finding }
 	// inspector queries the database and changes nothing. stored is the connector's offset, or nil.
 	inspector interface {
 		Inspect(ctx context.Context, stored *data.MapValue) (capture.Findings, error)
@@ -54,6 +57,8 @@ type (
 type Session interface {
 	// Inspect compares [Run.Offset] with the server. It changes nothing.
 	Inspect(ctx context.Context) (State, error)
+	// Tables lists at least the captured tables. It may be called at any time.
+	Tables(ctx context.Context) ([]TableID, error)
 	// Prepare creates or loads what the plan needs, such as a slot or the schema history.
 	Prepare(ctx context.Context, p Plan) error
 	// Snapshot is called if the plan has Data or Schema. It gives the emitter the offset that ends the snapshot.

@@ -190,6 +190,7 @@ func (e *Emitter) flush(ctx context.Context) error {
 		e.addOffset()
 	}
 	e.now = time.Time{}
+	e.settings.reportLosses()
 	next, err := e.out.send(ctx, e.batch)
 	e.batch = next
 	return err

@@ -64,6 +64,8 @@ func (s fakeSession) Inspect(context.Context) (state State, _ error) {
 	return state, nil
 }
 
+func (s fakeSession) Tables(context.Context) ([]TableID, error) { return []TableID{{"s", "a"}}, nil }
+
 func (s fakeSession) Prepare(_ context.Context, p Plan) error {
 	if s.plans = append(s.plans, p); p.Fresh {
 		s.run.Emitter.Advance(fakePosition(0))

@@ -64,7 +64,7 @@ func (t *task) read(ctx context.Context, offset *data.MapValue) error {
 				advice.Set("Wait for the database without a limit.", "errors.max.retries", "-1"))
 		}
 		t.inOutage.Store(true)
-		advice.Waiting(t.context, seldom.Reason(err.Error()), a)
+		t.setWait(&t.waits.step, wait{seldom.Reason(err.Error()), a})
 		retry.Sleep(ctx, reconnectBackoff.Delay(failures))
 		failures++
 		rd.reconnect = true
@@ -119,7 +119,7 @@ func (rd *reader) newRun(taskCtx context.Context) *Run {
 
 func (t *task) endOutage() {
 	if t.inOutage.Swap(false) {
-		advice.Waiting(t.context, "", advice.Advice{})
+		t.setWait(&t.waits.step, wait{})
 	}
 }
 
@@ -187,12 +187,8 @@ func (rd *reader) decide(r *Run, session Session) (Plan, error) {
 	}
 	hasOffset := rd.offset != nil && !rd.restartable
 	plan, err := r.Settings.plan(situation{State: state, hasOffset: hasOffset, snapshotDone: rd.snapshotDone})
-	if cause := errors.Join(state.Gap, state.NoSchema); err == nil && plan.Fresh && cause != nil {
-		r.Log.Warn("starting over with a new snapshot, as snapshot.mode allows; rows deleted meanwhile get no "+
-			"delete record", "err", cause)
-	}
-	if err == nil && state.InSnapshot && !plan.Data {
-		r.Log.Warn("the connector stopped during its snapshot, and snapshot.mode omits the remaining rows")
+	if err == nil && hasOffset {
+		err = r.reportPlan(session, state, plan)
 	}
 	return plan, err
 }

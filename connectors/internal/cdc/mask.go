@@ -20,7 +20,9 @@ import (
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/data"
-	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // maskKind orders masks by how much they hide. Where several match a column, the first applies.
@@ -117,30 +119,31 @@ func (s *Settings) maskOf(column string) *maskRule {
 	return nil
 }
 
-// reportUnmasked warns of the columns whose values reach Kafka although a mask or a hash matches them.
+// reportUnmasked reports the columns whose values reach Kafka although a mask or a hash matches them.
 func (t *Table) reportUnmasked() {
-	var warnings []capture.Warning
+	var risks []connectors.Finding
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		mask := t.settings.maskOf(t.qualified(c))
 		if mask == nil || mask.kind == maskTruncate || !t.needed[i] {
 			continue
 		}
-		message := "Column " + t.qualified(c)
+		f := connectors.Finding{Code: finding.ColumnNotMasked, Subject: t.qualified(c)}
 		switch {
 		case slices.Contains(t.Key, i):
-			message += " is not masked in the record key, because masks apply only to the value. Choose another key " +
-				"with message.key.columns."
+			f.Message = "Column " + f.Subject + " is not masked in the record key, because masks apply only " +
+				"to the value."
+			f.Cure = advice.Edit("Choose another key with message.key.columns.", "message.key.columns")
 		case !mask.fits(c):
-			message += " is not masked, because its type " + c.TypeName + " is not a character type. Omit it with " +
-				"column.exclude.list."
+			f.Message = "Column " + f.Subject + " is not masked, because its type " + c.TypeName +
+				" is not a character type."
+			f.Cure = advice.Edit("Omit it with column.exclude.list.", "column.exclude.list")
 		default:
 			continue
 		}
-		t.warnOnce(c.Name, message)
-		warnings = append(warnings, capture.Warning{Message: message})
+		risks = append(risks, f)
 	}
-	capture.SetWarnings(t.settings.taskContext, "masks of "+t.name, warnings)
+	t.settings.SetRisks("masks of "+t.name, risks...)
 }
 
 // fits reports whether the rule can change the values of a column. As in Debezium, masks and hashes need a character

@@ -10,6 +10,8 @@ type State struct {
 	InSnapshot bool  // the offset is inside an unfinished first snapshot
 	Gap        error // the log no longer reaches the offset
 	NoSchema   error // the schema history is lost and cannot be rebuilt
+	// AcceptedGap reports whether the log no longer reaches the offset, and the settings allow continuing.
+	AcceptedGap bool
 }
 
 // Plan is the work of one connection.

@@ -86,15 +86,16 @@ func guard(f func() error) (err error) {
 // Waiting reports what the task waits for. An empty reason ends the wait.
 func (r *Run) Waiting(reason string, a advice.Advice) {
 	r.task.inOutage.Store(false)
-	advice.Waiting(r.Task, reason, a)
+	r.task.setWait(&r.task.waits.step, wait{reason, a})
 }
 
 // Table is [NewTable] with the task's settings and log.
 func (r *Run) Table(d Definition) (*Table, error) { return NewTable(r.Settings, d, r.Log) }
 
-// Tolerate applies event.processing.failure.handling.mode to the error of one change. If it returns nil, the caller
-// skips the change. It never tolerates an outage or an error of the configuration.
-func (r *Run) Tolerate(err error) error {
+// Tolerate applies event.processing.failure.handling.mode to the error of one change of a table, or of [AllTables].
+// If it returns nil, it has reported the loss, and the caller skips the change. It never tolerates an outage or an
+// error of the configuration.
+func (r *Run) Tolerate(table string, op Op, err error) error {
 	const setting = "event.processing.failure.handling.mode"
 	if err == nil || r.ctx.Err() != nil {
 		return err
@@ -104,7 +105,8 @@ func (r *Run) Tolerate(err error) error {
 		return err
 	}
 	r.Metrics.erroneous.Add(1)
-	if mode == "warn" {
+	r.Skipped(table, op, "the connector skipped a row or change that it could not convert, as "+setting+" allows")
+	if mode == "warn" { // the finding omits the error, which can quote values
 		seldom.Log(r.Log, slog.LevelWarn, "skipped a change, as "+setting+" allows", "err", err)
 	}
 	return nil

@@ -86,7 +86,8 @@ type Settings struct {
 	reselect                 *reselectRule // nil without the post processor
 	metrics                  *Metrics      // here, so that every table of a task counts in the same place
 
-	taskContext connectors.SourceTaskContext // receives warnings; nil outside a task
+	taskContext connectors.SourceTaskContext // receives findings; nil outside a task
+	losses      pendingLosses
 }
 
 // Parse checks and parses a configuration. Its error consists of [configdef.Error] values.

@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -57,6 +58,7 @@ type Table struct {
 	needed     []bool
 	required   []filler
 	unfit      []int // columns whose Unavailable does not fit their schema
+	omitted    []int // columns of unsupported types that the filters select
 	reselected []int
 }
 
@@ -105,8 +107,7 @@ func (t *Table) buildValue() error {
 			continue
 		}
 		if c.Schema == nil {
-			t.warnOnce(c.Name, "the column is omitted from records because its type is not supported",
-				"column", c.Name, "type", c.TypeName)
+			t.omitted = append(t.omitted, i)
 			continue
 		}
 		mask := s.maskOf(t.qualified(c))
@@ -253,6 +254,12 @@ func (t *Table) warnOnce(subject, message string, args ...any) {
 	}
 }
 
+var (
+	cureUnfit = advice.Edit("Choose a mode that can represent the value, or exclude the column.",
+		"decimal.handling.mode", "time.precision.mode", "column.exclude.list")
+	cureUnavailable = advice.Outside("Run ALTER TABLE ... REPLICA IDENTITY FULL.")
+)
+
 // ConversionFailed applies event.converting.failure.handling.mode to a value that does not fit its field. It returns
 // null, or an error of class Poison if the mode is fail or the field is required. It is safe for concurrent use.
 func (t *Table) ConversionFailed(column int, cause error) (data.Value, error) {
@@ -262,12 +269,15 @@ func (t *Table) ConversionFailed(column int, cause error) (data.Value, error) {
 	if mode == "fail" || !c.Schema.Optional() {
 		err := &connectors.Error{JavaClass: connectors.DataException, Class: connectors.Poison,
 			Msg: fmt.Sprintf("a value of column %s (%s) does not fit its field: %v", t.qualified(c), c.TypeName, cause)}
-		return data.Null, advice.With(err, advice.BadRecord, advice.Edit(
-			"Choose a mode that can represent the value, or exclude the column.",
-			"decimal.handling.mode", "time.precision.mode", "column.exclude.list"))
+		return data.Null, advice.With(err, advice.BadRecord, cureUnfit)
 	}
 	t.settings.metrics.erroneous.Add(1)
-	if mode == "warn" {
+	if errors.Is(cause, errUnavailable) {
+		t.ValueLost(column, "is null in updates that leave its large value unchanged", cureUnavailable)
+	} else {
+		t.ValueLost(column, "has values that do not fit its field and were written as null", cureUnfit)
+	}
+	if mode == "warn" { // the finding omits the error, which can quote the value
 		t.warnOnce(c.Name, "values of the column do not fit its field and are written as null; see "+setting,
 			"column", c.Name, "type", c.TypeName, "err", cause)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/connectortest"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 func TestMasks(t *testing.T) {
@@ -68,7 +69,9 @@ func TestConversionFailed(t *testing.T) {
 		{Name: "required", Schema: data.Int8Schema}}}
 	for mode, warnings := range map[string]int{"warn": 1, "skip": 0, "fail": 0} {
 		tc := connectortest.NewContext(t)
-		table, err := NewTable(settingsOf(t, "event.converting.failure.handling.mode="+mode), d, tc.Log())
+		s := settingsOf(t, "event.converting.failure.handling.mode="+mode)
+		s.taskContext = tc
+		table, err := NewTable(s, d, tc.Log())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -80,6 +83,12 @@ func TestConversionFailed(t *testing.T) {
 		}
 		if n := tc.Logged("too large"); n != warnings {
 			t.Errorf("%s: %d warnings, want %d", mode, n, warnings)
+		}
+		s.reportLosses()
+		lost := tc.Losses()
+		if mode == "fail" && len(lost) > 0 || mode != "fail" && (len(lost) != 1 || lost[0].Count != 2 ||
+			lost[0].Code != finding.ColumnValueLost || strings.Contains(lost[0].Message, "too large")) {
+			t.Errorf("%s: the losses are %+v", mode, lost)
 		}
 	}
 }
@@ -149,7 +158,7 @@ func TestUnmaskedColumnsAreReported(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := tc.Capture().Report().Warnings
+	got := tc.Risks()
 	if len(got) != 2 || !strings.Contains(got[0].Message, "s.a.id is not masked in the record key") ||
 		!strings.Contains(got[1].Message, "s.a.salary is not masked, because its type INT4") {
 		t.Errorf("got %v", got)

@@ -32,6 +32,7 @@ type task struct {
 
 	run      atomic.Pointer[Run]
 	stored   atomic.Pointer[storedOffset]
+	waits    waits
 	inOutage atomic.Bool // the task's wait is that for an outage
 
 	// Owned by Poll.
@@ -64,6 +65,7 @@ func (t *task) Start(ctx context.Context, tc connectors.SourceTaskContext, confi
 	if transactional, ok := tc.(connectors.Transactional); ok {
 		t.boundaries = transactional.TransactionContext()
 	}
+	t.resolveRepaired(offset)
 	t.stored.Store(&storedOffset{replaced: make(chan struct{})})
 	connectors.OnOffsetsStored(tc, t.offsetsStored)
 	connectors.RegisterMetrics(tc, func() []connectors.Metric { return t.settings.metrics.collect(t.settings) })
@@ -115,6 +117,7 @@ func (t *task) offsetsStored(stored []connectors.PartitionOffset) {
 		if listener, ok := t.database.(storedListener); ok {
 			listener.Stored(po.Offset)
 		}
+		t.resolveRepaired(po.Offset)
 		close(t.stored.Swap(&storedOffset{po.Offset, make(chan struct{})}).replaced)
 	}
 }

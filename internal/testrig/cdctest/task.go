@@ -89,6 +89,19 @@ func (k *Task) Waits(text string) {
 	k.Until("the wait "+text, func() bool { return strings.Contains(k.Context.Waits(), text) })
 }
 
+// Lost waits until the task's losses are exactly the given ones, each a code and a subject, in sorted order.
+func (k *Task) Lost(want ...string) *Task {
+	k.t.Helper()
+	return k.Until("the losses "+strings.Join(want, ", "), func() bool {
+		var got []string
+		for _, f := range k.Context.Losses() {
+			got = append(got, f.Code+" "+f.Subject)
+		}
+		slices.Sort(got)
+		return slices.Equal(got, want)
+	})
+}
+
 // Take waits for the next n records.
 func (k *Task) Take(n int) (records []data.Record) {
 	k.t.Helper()

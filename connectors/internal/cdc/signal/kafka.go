@@ -12,7 +12,9 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/cdc"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 	"github.com/troupeio/troupe/internal/retry"
 )
@@ -88,14 +90,15 @@ func Consume(ctx context.Context, s *cdc.Settings, tc connectors.Context, from B
 		if err := fetches.Err(); err != nil {
 			if err.Error() != reported {
 				reported = err.Error()
-				message := fmt.Sprintf("Cannot read the signal topic %s: %v.", from.Topic, err)
-				tc.Log().Warn(message)
-				capture.SetWarnings(tc, topicSetting, []capture.Warning{{Setting: topicSetting, Message: message}})
+				connectors.SetRisks(tc, topicSetting, []connectors.Finding{{Code: finding.SnapshotHindered,
+					Subject: from.Topic, Message: fmt.Sprintf("Cannot read the signal topic %s: %v.", from.Topic, err),
+					Cure: advice.Edit("Create the topic and grant access to it, or correct "+topicSetting+".",
+						topicSetting)}})
 			}
 			retry.Sleep(ctx, time.Second)
 		} else if reported != "" {
 			reported = ""
-			capture.SetWarnings(tc, topicSetting, nil)
+			connectors.SetRisks(tc, topicSetting, nil)
 		}
 	}
 }

@@ -87,11 +87,14 @@ func (r requests) load(ctx context.Context, jobs []job) (failed string, readErr,
 	}
 	empty := progress{Version: progressVersion, Views: make([]viewProgress, 1)}
 	l := &load{core: r.core, plan: newPlan(empty, replayed, tables), names: tableNames(tables)}
+	whole := wholeTables(tables)
+	repairs := r.state.repairs.Begin(r.run, capture.Blocking, whole...) // not stored: an interrupted load starts over
 	during := r.state
 	during.rows = "BLOCKING"
 	l.during = func(*progress, cursor) *state { return &during }
 	l.end = func() (cdc.Position, *state) {
 		r.state.queue.Blocking = r.state.queue.Blocking[len(jobs):]
+		r.state.repairs = repairs.Finish(capture.Blocking, whole...)
 		last := r.state
 		last.rows, last.last = during.rows, true
 		if !last.completion {

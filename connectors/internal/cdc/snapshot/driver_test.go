@@ -24,6 +24,7 @@ type driver struct {
 
 	topic  []data.Record // of all tables
 	offset *data.MapValue
+	losses []connectors.Finding // of an earlier task; see [rememberingContext]
 
 	task    connectors.SourceTask // nil while none runs
 	context *connectortest.Context
@@ -55,6 +56,9 @@ func (d *driver) start() {
 		tc = exactlyOnceContext{d.context}
 	} else if d.storesSoon {
 		tc = d.context.Storing(func() {})
+	}
+	if d.losses != nil {
+		tc = rememberingContext{d.context, d}
 	}
 	if err := d.task.Start(d.t.Context(), tc, d.config); err != nil {
 		d.t.Fatal(err)

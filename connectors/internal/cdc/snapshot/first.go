@@ -39,6 +39,15 @@ func (s *Runner) First(ctx context.Context, a Attempt) error {
 	base, view := s.startProgress(a.View)
 	all := s.firstTables(a.Tables)
 	left := unfinished(all, base)
+	var whole []string
+	if len(a.Conns) > 0 {
+		if whole = wholeTables(all); len(whole) == len(a.Tables) {
+			whole = append(whole, cdc.AllTables)
+		}
+	}
+	if !s.resumed {
+		s.state.repairs = s.state.repairs.Begin(s.run, capture.Initial, whole...)
+	}
 	l := &load{core: s.core, plan: newPlan(*base, view, left), names: tableNames(all), preface: a.Announce}
 	l.during = func(p *progress, c cursor) *state {
 		during := s.state
@@ -47,6 +56,7 @@ func (s *Runner) First(ctx context.Context, a Attempt) error {
 	}
 	l.end = func() (cdc.Position, *state) {
 		s.state.first = l.plan.current().residue(nil)
+		s.state.repairs = s.state.repairs.Finish(capture.Initial, whole...)
 		after := s.state
 		return a.Done, &after
 	}
@@ -182,6 +192,16 @@ func unfinished(tables []*tableLoad, p *progress) []*tableLoad {
 		_, ok := finished[t.digest]
 		return ok
 	})
+}
+
+// wholeTables returns the names of the tables of which a load reads all rows.
+func wholeTables(loads []*tableLoad) (names []string) {
+	for _, t := range loads {
+		if t.selection.Statement == "" && t.selection.Condition == "" {
+			names = append(names, t.ID.String())
+		}
+	}
+	return names
 }
 
 func tablesOf(loads []*tableLoad) []Table {

@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors/internal/cdc"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // seeds runs f in a bubble for each of n seeds.
@@ -117,7 +118,7 @@ func TestTableThatStartsOverKeepsDeletes(t *testing.T) {
 		d.start()
 		d.drain()
 		d.replay(nil)
-		if d.context.Logged("again from its first row") != 1 {
+		if d.context.Logged("again from its first row") != 1 || d.context.Losses()[0].Code != finding.RowsRepeated {
 			t.Errorf("no warning\n%s", d.context.LogText())
 		}
 	})

@@ -181,6 +181,11 @@ func (n *incremental) cursor(ctx context.Context, j job, t Table, scan Scan) (ta
 			return tableCursor{}, fmt.Errorf("the surrogate key %q is NULL in some rows", j.Surrogate)
 		}
 	}
+	var whole []string
+	if j.Filter == "" {
+		whole = append(whole, t.ID.String())
+	}
+	n.state.repairs = n.state.repairs.Begin(n.run, capture.Incremental, whole...)
 	at := tableCursor{Name: j.Table, Order: order}
 	var err error
 	if at.Through, err = scan.Last(ctx); err != nil {
@@ -246,6 +251,7 @@ func (n *incremental) send(c *chunk) error {
 		n.reporter().add(c.table, at.Rows, len(c.rows))
 		if c.final {
 			n.report.done(c.table.ID)
+			n.state.repairs = n.state.repairs.Finish(capture.Incremental, c.table.ID.String())
 			n.next()
 		}
 	}

@@ -204,6 +204,8 @@ func (s modelStream) Inspect(context.Context) (cdc.State, error) {
 	return cdc.State{InSnapshot: s.at.inSnapshot}, nil
 }
 
+func (s modelStream) Tables(context.Context) ([]cdc.TableID, error) { return nil, nil }
+
 func (s modelStream) Prepare(_ context.Context, p cdc.Plan) error {
 	if p.Fresh {
 		s.mu.Lock()

@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"runtime/debug"
 
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/cdc"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // limits are the sizes of a snapshot's units of work. Tests make them small.
@@ -69,8 +72,7 @@ func (r *reader) prepare(ctx context.Context, taken *part) (*part, Range, error)
 	}
 	n, startsOver := l.plan.open(taken, r.scan)
 	if startsOver {
-		l.run.Log.Warn("The snapshot reads a table again from its first row, so some rows are sent twice. The table "+
-			"has no usable primary key, has a select override, or has changed its key.", "table", t.ID.String())
+		l.reportRepeat(t.ID.String())
 	}
 	if l.threads > 1 && r.scan.Order().Signature != "" {
 		at, err := r.scan.KeyAt(ctx, n.Range, l.limits.rangeRows)
@@ -129,3 +131,16 @@ type readError struct {
 
 func (e *readError) Error() string { return "snapshot of " + e.table.String() + ": " + e.err.Error() }
 func (e *readError) Unwrap() error { return e.err }
+
+// reportRepeat reports a table that an interrupted snapshot reads again. Only exactly-once delivery makes that a loss.
+func (l *load) reportRepeat(table string) {
+	message := "The snapshot reads " + table + " again from its first row and sends some rows twice, because the " +
+		"table has no usable primary key, has a select override, or has changed its key."
+	if !l.run.ExactlyOnce {
+		l.run.Log.Warn(message)
+		return
+	}
+	connectors.ReportLoss(l.run.Task, connectors.Finding{Code: finding.RowsRepeated, Subject: table, Message: message,
+		Cure: advice.Outside("Remove the duplicates from a destination that does not apply records by key, and " +
+			"dismiss this finding.")})
+}

@@ -10,17 +10,13 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/cdc/signal"
-	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
-const (
-	// The sources of the task's warnings.
-	skippedWarnings = "snapshot-skipped"
-	delayedWarnings = "snapshot-delayed"
-
-	maxWarnings = 10
-)
+// delayedCheck names the risk of a snapshot whose reads keep failing.
+const delayedCheck = "snapshot-delayed"
 
 // errViewBehind means that a view misses a transaction that the stream has already dispatched.
 var errViewBehind = connectors.Retriable(errors.New("queries do not yet see a transaction that the stream has passed"))
@@ -32,7 +28,6 @@ type worklist struct {
 	tables   map[string]Table // by name; nil until they are needed
 	failures int              // consecutive, transient
 	retryAt  time.Time
-	skipped  []capture.Warning
 	blocked  atomic.Bool // a blocking snapshot holds the emitter; any goroutine may read this
 }
 
@@ -102,9 +97,9 @@ func (w *worklist) postpone(table string, err error) bool {
 	}
 	w.retryAt = time.Now().Add(retry.Backoff{Initial: tickInterval, Max: 10 * time.Second}.Delay(w.failures))
 	if w.failures++; w.failures == 3 {
-		message := fmt.Sprintf("The snapshot of %s is delayed and will be retried: %v.", table, err)
-		w.run.Log.Warn(message)
-		capture.SetWarnings(w.run.Task, delayedWarnings, []capture.Warning{{Message: message}})
+		w.run.Settings.SetRisks(delayedCheck, connectors.Finding{Code: finding.SnapshotHindered, Subject: table,
+			Message: fmt.Sprintf("The snapshot of %s is delayed: %v.", table, err),
+			Cure:    advice.Outside("Fix the cause. The snapshot is retried.")})
 	}
 	return true
 }
@@ -112,18 +107,19 @@ func (w *worklist) postpone(table string, err error) bool {
 func (w *worklist) succeeded() {
 	if w.failures > 0 {
 		w.failures = 0
-		capture.SetWarnings(w.run.Task, delayedWarnings, nil)
+		w.run.Settings.SetRisks(delayedCheck)
 	}
 }
 
 // skip reports a table that a requested snapshot does not read to its end.
 func (w *worklist) skip(table string, err error) {
-	message := fmt.Sprintf("The snapshot of %s was skipped: %v. Fix the cause and request it again.", table, err)
-	w.run.Log.Warn(message)
-	if len(w.skipped) < maxWarnings {
-		w.skipped = append(w.skipped, capture.Warning{Message: message})
-		capture.SetWarnings(w.run.Task, skippedWarnings, w.skipped)
+	if errors.Is(err, errNoKey) || errors.Is(err, errTooManyTies) {
+		w.run.RowsMissing(table, "its requested snapshot was skipped: "+err.Error())
+		return
 	}
+	// The database's errors can quote values, so only the log has them.
+	w.run.Log.Warn("Cannot read a table for a requested snapshot", "table", table, "error", err)
+	w.run.RowsMissing(table, "its requested snapshot failed with an error that the worker's log shows")
 }
 
 // known returns the tables of the jobs, as far as they have been listed.

@@ -73,7 +73,7 @@ func New(r *cdc.Run, p cdc.Plan, db Database) *Runner {
 		core: &core{run: r, db: db, notifier: notify.New(r), limits: defaultLimits}}
 	s.requests = newRequests(s.core)
 	s.state.completion = !r.Settings.Dialect.Binlog
-	s.state.signals = readReceipts(r.Offset)
+	s.state.signals, s.state.repairs = readReceipts(r.Offset), r.Repairs()
 	if signal.Enabled(r.Settings, signal.KafkaChannel) {
 		s.state.signals.Kafka = signal.Start(r.Settings, s.state.signals.Kafka)
 	} else {
@@ -84,7 +84,7 @@ func New(r *cdc.Run, p cdc.Plan, db Database) *Runner {
 	}
 	var err error
 	if s.state.queue, err = readQueue(r.Offset); err != nil {
-		r.Log.Warn("The offset's list of requested snapshots is damaged. Request any missing ones again.", "error", err)
+		r.RowsMissing(cdc.AllTables, "the offset's list of requested snapshots is damaged")
 	}
 	s.publish()
 	return s

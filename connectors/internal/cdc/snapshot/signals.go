@@ -151,10 +151,6 @@ func (r requests) add(ctx context.Context, request *signal.Request) (capture.Res
 		return capture.Response{}, capture.Refuse("the list of requested tables and their filters is too long for an " +
 			"offset: request fewer tables at a time")
 	}
-	if r.state.queue.empty() {
-		r.skipped = nil
-		capture.SetWarnings(r.run.Task, skippedWarnings, nil)
-	}
 	for _, problem := range refused {
 		r.skip(problem.table.String(), problem.err)
 		response.Message += fmt.Sprintf(" Skipped %s: %v.", problem.table, problem.err)

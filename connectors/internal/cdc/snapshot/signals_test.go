@@ -151,8 +151,8 @@ func TestRefusedSignals(t *testing.T) {
 		}
 		response, err := d.signal("id", capture.ExecuteSnapshot, allTables)
 		if d.drain(); err != nil || !slices.Equal(response.Tables, []string{"s.a"}) ||
-			len(d.context.Capture().Report().Warnings) != 1 || d.rows() != len(m.now()["a"]) {
-			t.Errorf("%+v, %v, %d rows, %+v", response, err, d.rows(), d.context.Capture().Report())
+			len(d.context.Losses()) != 1 || d.context.Losses()[0].Subject != "s.log" || d.rows() != len(m.now()["a"]) {
+			t.Errorf("%+v, %v, %d rows, %+v", response, err, d.rows(), d.context.Losses())
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors/internal/cdc"
 	"github.com/troupeio/troupe/connectors/internal/cdc/signal"
 )
 
@@ -28,6 +29,7 @@ type state struct {
 	cursor  cursor    // for rows of the first snapshot
 	queue   queue
 	signals receipts
+	repairs cdc.Repairs
 
 	rows       string // INCREMENTAL or BLOCKING on the rows of such a snapshot
 	last       bool   // on the last row of a blocking snapshot
@@ -59,6 +61,7 @@ func (s *state) put(b *data.MapBuilder, key Key) {
 		b.PutString(progressKey, data.OfString(s.first.text(s.cursor, key)))
 	}
 	q.put(b)
+	s.repairs.PutOffset(b)
 	if len(s.signals.IDs) > 0 || s.signals.Kafka != nil {
 		b.PutString(signalsKey, data.OfString(encode(s.signals)))
 	}

@@ -103,7 +103,10 @@ func (c *Catalog) Apply(ctx context.Context, s *ddl.Statement, position map[stri
 	}
 	c.repeatable = nil
 	c.model.Mark()
-	c.warn(s)
+	if s.Err != nil {
+		c.Log.Warn("a statement could not be read; its table's definition will be read from the server",
+			"statement", s.Excerpt(), "error", s.Err)
+	}
 	var changes []Change
 	for _, e := range c.model.Apply(s) {
 		if c.tracks(e.Name) || e.From != (Name{}) && c.tracks(e.From) {
@@ -119,19 +122,6 @@ func (c *Catalog) Apply(ctx context.Context, s *ddl.Statement, position map[stri
 		return nil, err
 	}
 	return c.announced(changes), nil
-}
-
-func (c *Catalog) warn(s *ddl.Statement) {
-	if s.Err != nil {
-		c.Log.Warn("a statement could not be read; its table's definition will be read from the server",
-			"statement", s.Excerpt(), "error", s.Err)
-	}
-	for _, n := range s.Tables {
-		if s.MovesRows && c.captures(n) {
-			c.Log.Warn("a statement added or removed rows that the binlog does not list, so no records describe them",
-				"table", n.String(), "statement", s.Excerpt())
-		}
-	}
 }
 
 func (c *Catalog) announced(changes []Change) []Change {

@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/connectors/internal/database"
 	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/ddl"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // ErrRedefined reports that a captured table's definition is newer than the position given to [Catalog.Load].
@@ -187,7 +188,7 @@ func (c *Catalog) replace(ctx context.Context, databases []definitions, position
 				Text: "CREATE DATABASE " + quoted + " CHARSET " + d.charset + " COLLATE " + d.collation}),
 			changeOf(ddl.Effect{Name: n, Text: "USE " + quoted}))
 		for _, t := range d.tables {
-			c.warnOfLostLabels(t.Table)
+			c.reportLostLabels(t.Table)
 			changes = append(changes,
 				changeOf(ddl.Effect{Action: ddl.CreateTable, Name: t.Name, Table: t.Table, Text: t.text}))
 		}
@@ -209,13 +210,17 @@ func (c *Catalog) replace(ctx context.Context, databases []definitions, position
 	return changes, nil
 }
 
-// warnOfLostLabels warns if SHOW CREATE TABLE may have printed a label's supplementary characters as question marks.
-func (c *Catalog) warnOfLostLabels(t *ddl.Table) {
+// reportLostLabels reports the columns in whose labels SHOW CREATE TABLE may have printed supplementary characters as
+// question marks.
+func (c *Catalog) reportLostLabels(t *ddl.Table) {
+	var risks []connectors.Finding
 	for _, col := range t.Columns {
 		if ddl.MaxBytes(col.Charset) == 4 && strings.Contains(strings.Join(col.Labels, ""), "?") && c.captures(t.Name) {
-			c.Log.Warn("the server prints emoji in ENUM and SET values as '?'; if this column has any, set "+
-				"binlog_row_metadata=FULL so that records get the real values",
-				"table", t.Name.String(), "column", col.Name)
+			name := t.Name.String() + "." + col.Name
+			risks = append(risks, connectors.Finding{Code: finding.ColumnInexact, Subject: name,
+				Message: "The server prints emoji in the ENUM or SET values of " + name + " as '?'.",
+				Cure:    advice.Outside("If the column has any, set binlog_row_metadata=FULL on the server.")})
 		}
 	}
+	c.Settings.SetRisks("labels of "+t.Name.String(), risks...)
 }

@@ -46,6 +46,18 @@ func (t *Table) Row(a *cdc.Arena, cells []column.Cell) ([]data.Value, error) {
 	return row, nil
 }
 
+var cureZeroDate = advice.Outside("Replace the zero dates in the database, or list the column in column.exclude.list.")
+
+func (t *Table) reportZeroDate(column int) {
+	switch {
+	case t.Core == nil: // the table is being built, and the date is the column's default
+	case t.Def.Columns[column].Optional:
+		t.Core.ValueLost(column, "has zero dates, which were written as null", cureZeroDate)
+	default:
+		t.Core.ValueLost(column, "has zero dates, which were written as 1970-01-01", cureZeroDate)
+	}
+}
+
 func (c *Catalog) build(def *ddl.Table) (*Table, error) {
 	t := &Table{Name: def.Name, Def: def, RowEnd: -1}
 	if def.HasHiddenPeriod() {
@@ -54,7 +66,8 @@ func (c *Catalog) build(def *ddl.Table) (*Table, error) {
 	d := cdc.Definition{ID: cdc.TableID{Schema: def.Name.Database, Name: def.Name.Table}}
 	for i := range def.Columns {
 		col := &def.Columns[i]
-		converter, described := column.New(c.options, def.Name, col, c.Log), c.format.Column(col, i)
+		converter := column.New(c.options, def.Name, col, func() { t.reportZeroDate(i) })
+		described := c.format.Column(col, i)
 		field := cdc.Column{Name: col.Name, Schema: converter.Schema, TypeName: col.TypeName,
 			Text: col.Type.HasCharset() && !col.IsBinary() && col.Word() != "JSON"}
 		if described.Length != nil {

@@ -1,7 +1,6 @@
 package column
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
 
@@ -17,7 +16,7 @@ func converter(o Options, definition string) *Converter {
 	if err != nil {
 		return nil
 	}
-	return New(&o, name, &t.Columns[0], slog.New(slog.DiscardHandler))
+	return New(&o, name, &t.Columns[0], func() {})
 }
 
 func TestValuesThatTheFieldCannotHold(t *testing.T) {

@@ -2,7 +2,6 @@ package column
 
 import (
 	"fmt"
-	"log/slog"
 	"strings"
 
 	"github.com/troupeio/troupe/codec/configdef"
@@ -71,8 +70,9 @@ type Converter struct {
 	convert convert
 }
 
-// New returns the converter of a table's column.
-func New(o *Options, table ddl.Name, c *ddl.Column, log *slog.Logger) *Converter {
+// New returns the converter of a table's column. It calls onZero for each zero date that it replaces, including the
+// column's default.
+func New(o *Options, table ddl.Name, c *ddl.Column, onZero func()) *Converter {
 	var b *data.SchemaBuilder
 	var f convert
 	switch c.Type {
@@ -85,7 +85,7 @@ func New(o *Options, table ddl.Name, c *ddl.Column, log *slog.Logger) *Converter
 	case ddl.Bit:
 		b, f = bit(c)
 	case ddl.Date, ddl.DateTime, ddl.Timestamp:
-		b, f = o.moment(c, zeroDateWarning(table, c, log))
+		b, f = o.moment(c, onZero)
 	case ddl.Time:
 		b, f = o.duration(c)
 	case ddl.Year:

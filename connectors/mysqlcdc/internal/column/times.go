@@ -3,9 +3,7 @@ package column
 import (
 	"bytes"
 	"errors"
-	"log/slog"
 	"math"
-	"sync"
 	"time"
 
 	"github.com/troupeio/troupe/codec/data"
@@ -42,17 +40,8 @@ func connectSchema(t data.Type, name string) *data.SchemaBuilder {
 	return data.NewSchema(t).Name(name).Version(1)
 }
 
-// zeroDateWarning returns a function that logs once.
-func zeroDateWarning(table ddl.Name, c *ddl.Column, log *slog.Logger) func() {
-	name := c.Name
-	return sync.OnceFunc(func() {
-		log.Warn("the column has a zero date, which becomes null, or the epoch if the column is NOT NULL",
-			"table", table.String(), "column", name)
-	})
-}
-
 // moment maps DATE, DATETIME and TIMESTAMP.
-func (o *Options) moment(c *ddl.Column, warnOfZero func()) (*data.SchemaBuilder, convert) {
+func (o *Options) moment(c *ddl.Column, onZero func()) (*data.SchemaBuilder, convert) {
 	b, value := o.momentField(c)
 	text := value
 	if c.Type == ddl.Timestamp { // a snapshot omits the fraction's trailing zeros
@@ -77,7 +66,7 @@ func (o *Options) moment(c *ddl.Column, warnOfZero func()) (*data.SchemaBuilder,
 			}
 			return malformed("date")
 		}
-		if warnOfZero(); optional {
+		if onZero(); optional {
 			return data.Null, nil
 		}
 		return value(0, a)

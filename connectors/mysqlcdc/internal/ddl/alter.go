@@ -28,7 +28,7 @@ func (p *parser) partitionClause(s *Statement) bool {
 		p.table(s)
 		s.verb, s.MovesRows = tableToPartition, true
 	case p.isAny("TRUNCATE", "EXCHANGE", "DISCARD", "IMPORT"), p.is("DROP", "PARTITION"):
-		s.MovesRows = true
+		s.MovesRows, s.OnlyRemoves = true, !p.isAny("EXCHANGE", "IMPORT")
 	default:
 		return p.is("PARTITION") || p.peek(1).is("PARTITION") || p.is("REMOVE", "PARTITIONING") ||
 			p.is("UPGRADE", "PARTITIONING")

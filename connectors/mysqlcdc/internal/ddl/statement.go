@@ -61,6 +61,8 @@ type Statement struct {
 	Err error
 	// MovesRows reports whether a Definition adds or removes rows, as DROP PARTITION does.
 	MovesRows bool
+	// OnlyRemoves reports whether such a Definition neither adds nor changes a row.
+	OnlyRemoves bool
 
 	verb verb
 	// ifExists is set by IF EXISTS and IF NOT EXISTS, and replace by OR REPLACE.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -119,9 +120,12 @@ func (t *topic) exists(ctx context.Context, cl *kgo.Client) (bool, error) {
 }
 
 func (t *topic) checkConfiguration(ctx context.Context, admin *kadm.Client, partitions int) {
+	var risks []connectors.Finding
 	warn := func(setting string, found any, wanted string) {
-		t.tc.Log().Warn("the schema history topic can lose entries; change its configuration",
-			"topic", t.name, "setting", setting, "found", found, "wanted", wanted)
+		risks = append(risks, connectors.Finding{Code: finding.PositionAtRisk, Subject: setting + " of " + t.name,
+			Message: fmt.Sprintf("The schema history can lose entries, because the value for %s of %s is %v.", setting,
+				t.name, found),
+			Cure: advice.Outside("Give the topic " + setting + "=" + wanted + ".")})
 	}
 	if partitions > 1 {
 		warn("partitions", partitions, "1")
@@ -139,6 +143,7 @@ func (t *topic) checkConfiguration(ctx context.Context, admin *kadm.Client, part
 			}
 		}
 	}
+	connectors.SetRisks(t.tc, "history", risks)
 }
 
 // create creates the topic unless it exists.

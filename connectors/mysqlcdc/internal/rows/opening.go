@@ -14,7 +14,7 @@ import (
 	"github.com/troupeio/troupe/connectors/internal/cdc/snapshot"
 	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/ddl"
 	"github.com/troupeio/troupe/internal/advice"
-	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
@@ -229,18 +229,19 @@ func (o *opening) checkPrivileges(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var warnings []capture.Warning
+	var risks []connectors.Finding
 	for _, name := range databases {
 		if yes, err := hidden(cdc.TableID{Schema: name, Name: "troupe_probe"}); err != nil {
 			return err
 		} else if yes {
-			message := fmt.Sprintf("The snapshot misses any table of %s on which the connector has no privilege. Run "+
-				"GRANT SELECT ON %[1]s.*, or name each table in table.include.list.", ddl.Quote(name))
-			d.run.Log.Warn(message)
-			warnings = append(warnings, capture.Warning{Setting: "database.user", Message: message})
+			risks = append(risks, connectors.Finding{Code: finding.SnapshotHindered, Subject: name,
+				Message: "The snapshot misses any table of " + ddl.Quote(name) +
+					" on which the connector has no privilege.",
+				Cure: advice.Outside("Run GRANT SELECT ON " + ddl.Quote(name) + ".*, or name each table in " +
+					"table.include.list.")})
 		}
 	}
-	capture.SetWarnings(d.run.Task, "snapshot-privileges", warnings)
+	settings.SetRisks("snapshot-privileges", risks...)
 	return nil
 }
 

@@ -201,7 +201,7 @@ func (s *scan) convert(rows *sql.Rows, a *cdc.Arena, each func(*snapshot.Row) er
 		}
 		a.Next(row.Size)
 		if row.Values, err = s.table.Row(a, cells); err != nil {
-			err = s.conn.db.run.Tolerate(err)
+			err = s.conn.db.run.Tolerate(s.id.String(), cdc.Read, err)
 		} else {
 			err = each(&row)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/cdc"
 	"github.com/troupeio/troupe/internal/advice"
-	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 func errNoBinlog() error {
@@ -58,8 +58,8 @@ type Needs struct {
 // minRetention is the time that a stopped connector should survive: a weekend.
 const minRetention = 3 * 24 * time.Hour
 
-// Warnings describes the server's settings that can cost changes without an error.
-func (s *Server) Warnings(ctx context.Context, n Needs) (out []capture.Warning, err error) {
+// Risks describes the server's settings that can cost changes without an error.
+func (s *Server) Risks(ctx context.Context, n Needs) (out []connectors.Finding, err error) {
 	ctx, cancel := s.Bound(ctx)
 	defer cancel()
 	status, err := s.status(ctx, s.db)
@@ -74,8 +74,8 @@ func (s *Server) Warnings(ctx context.Context, n Needs) (out []capture.Warning, 
 	if err != nil {
 		return nil, s.Classify(err)
 	}
-	add := func(setting, format string, args ...any) {
-		out = append(out, capture.Warning{Setting: setting, Message: fmt.Sprintf(format, args...)})
+	add := func(code, subject, message, cure string) {
+		out = append(out, connectors.Finding{Code: code, Subject: subject, Message: message, Cure: advice.Outside(cure)})
 	}
 	only, ignored := configdef.SplitList(status["binlog_do_db"]), configdef.SplitList(status["binlog_ignore_db"])
 	var unlogged []string
@@ -85,21 +85,24 @@ func (s *Server) Warnings(ctx context.Context, n Needs) (out []capture.Warning, 
 			unlogged = append(unlogged, name)
 		}
 	}
-	if len(unlogged) > 0 {
-		add("database.include.list", "The server's binlog-do-db or binlog-ignore-db keeps the changes of %s out of the "+
-			"binlog, so they are not captured. Remove that option, or exclude these databases.", strings.Join(unlogged, ", "))
+	if list := strings.Join(unlogged, ", "); list != "" {
+		add(finding.ChangesNotCaptured, list, "The server's binlog-do-db or binlog-ignore-db keeps the changes of "+list+
+			" out of the binlog, so they are not captured.",
+			"Remove that option, or list these databases in database.exclude.list.")
 	}
 	if replica && (s.variables["log_replica_updates"] == "OFF" || s.variables["log_slave_updates"] == "OFF") {
-		add("database.hostname", "The server is a replica that does not log the changes that it replicates, so they are "+
-			"not captured. Turn on log_replica_updates (log_slave_updates), or connect to the primary.")
+		add(finding.ChangesNotCaptured, "log_replica_updates", "The server is a replica with "+
+			"log_replica_updates=OFF, so the changes that it replicates are not captured.",
+			"Turn on log_replica_updates (log_slave_updates), or name the primary in database.hostname.")
 	}
 	if retention := s.Retention(); retention > 0 && retention < minRetention {
-		add("database.hostname", "The server purges its binlog after %v. A connector that is stopped for longer needs a "+
-			"new snapshot. Raise binlog_expire_logs_seconds.", retention)
+		add(finding.PositionAtRisk, "binlog", fmt.Sprintf("The server purges its binlog after %v, so a connector "+
+			"that is stopped for longer needs a new snapshot.", retention), "Raise binlog_expire_logs_seconds.")
 	}
 	for _, variable := range []string{"binlog_rows_query_log_events", "binlog_annotate_row_events"} {
 		if n.Queries && s.variables[variable] == "OFF" {
-			add("include.query", "The server's %s is OFF, so source.query is null. Turn it on.", variable)
+			add(finding.CaptureSetup, variable, "The server's "+variable+" is OFF, so source.query is null.",
+				"Turn it on, or set include.query=false.")
 		}
 	}
 	return out, nil

@@ -27,14 +27,14 @@ func (s *stream) rowsEvent(e *binlog.Event, number int) (err error) {
 		return nil
 	case m.columns == nil:
 		if m.columns, err = binlog.ParseTableMap(&m.event); err != nil {
-			return s.Unreadable(err)
+			return s.unreadable(m.name.String(), err)
 		}
 	}
 	if err := s.rows.Reset(e, m.columns); errors.Is(err, binlog.ErrPartialImage) {
-		return s.run.Tolerate(s.incomplete(fmt.Sprintf("a change of %s lacks columns, because its session had a "+
-			"binlog_row_image other than FULL", m.name), "binlog_row_image=FULL"))
+		return s.run.Tolerate(m.name.String(), s.operation(), s.incomplete(fmt.Sprintf("a change of %s lacks columns, "+
+			"because its session had a binlog_row_image other than FULL", m.name), "binlog_row_image=FULL"))
 	} else if err != nil {
-		return s.Unreadable(err)
+		return s.unreadable(m.name.String(), err)
 	}
 	if t := m.table; t != nil && t.Expires != 0 && int64(e.Timestamp) >= t.Expires {
 		m.resolved = false
@@ -54,12 +54,27 @@ func (s *stream) rowsEvent(e *binlog.Event, number int) (err error) {
 				return err
 			}
 		}
+		if m.table == nil {
+			s.run.Skipped(m.counter.table, s.operation(),
+				"its definition is unknown and inconsistent.schema.handling.mode allows skipping its changes")
+		}
 		at := offset.Offset{Base: s.base, Event: int32(number - 1), Row: int32(row + 1), Table: m.counter.table, Rows: count}
 		if err := s.row(m.table, row, at); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// operation returns the operation of the current row event.
+func (s *stream) operation() cdc.Op {
+	switch s.rows.Operation {
+	case binlog.Insert:
+		return cdc.Create
+	case binlog.Delete:
+		return cdc.Delete
+	}
+	return cdc.Update
 }
 
 // undecodable reports a row that does not fit its table map. The table's definition may explain why.
@@ -69,7 +84,7 @@ func (s *stream) undecodable(m *mapped, e *binlog.Event, cause error) error {
 			return err
 		}
 	}
-	return s.Unreadable(cause)
+	return s.unreadable(m.name.String(), cause)
 }
 
 // incomplete returns the error about a change that the binlog does not have in full.
@@ -116,12 +131,12 @@ func (s *stream) row(t *catalog.Table, row int, at offset.Offset) (err error) {
 	if !before {
 		c.Op = cdc.Create
 	} else if c.Before, err = t.Row(arena, r.Before); err != nil {
-		return s.run.Tolerate(err)
+		return s.run.Tolerate(t.Name.String(), s.operation(), err)
 	}
 	if !after {
 		c.Op = cdc.Delete
 	} else if c.After, err = t.Row(arena, r.After); err != nil {
-		return s.run.Tolerate(err)
+		return s.run.Tolerate(t.Name.String(), s.operation(), err)
 	}
 	c.Source, c.At = s.origin.Stream(arena, &s.source, row), s.newOffset(at)
 	return s.emitter.Emit(c)

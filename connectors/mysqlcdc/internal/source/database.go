@@ -141,15 +141,22 @@ func (d *Database) Warnings() []string {
 	return out
 }
 
-// Inspect returns warnings about the server's settings, and the state of the binlog that a stored offset needs.
+// Inspect returns the risks of the server's settings, and the state of the binlog that a stored offset needs.
 func (d *Database) Inspect(ctx context.Context, stored *data.MapValue) (capture.Findings, error) {
 	srv, err := d.open(ctx)
 	if err != nil {
 		return capture.Findings{}, err
 	}
 	defer srv.Close()
-	warnings, err := srv.Warnings(ctx, d.needs())
-	found := capture.Findings{Warnings: warnings}
+	risks, err := srv.Risks(ctx, d.needs())
+	if err != nil {
+		return capture.Findings{}, err
+	}
+	tables, err := srv.Tables(ctx)
+	if f := d.settings.NoMatch(tables); f != nil && err == nil {
+		risks = append(risks, *f)
+	}
+	found := capture.Findings{Risks: risks}
 	at, invalid := offset.Parse(stored)
 	if err != nil || stored == nil || invalid != nil {
 		return found, err

@@ -102,7 +102,7 @@ func (s *session) locate(ctx context.Context) error {
 
 // Prepare implements [cdc.Session].
 func (s *session) Prepare(ctx context.Context, p cdc.Plan) (err error) {
-	if err := s.warn(ctx); err != nil {
+	if err := s.assess(ctx); err != nil {
 		return err
 	}
 	if err := s.guard(ctx); err != nil {
@@ -121,6 +121,9 @@ func (s *session) Prepare(ctx context.Context, p cdc.Plan) (err error) {
 		return connectors.ConfigError("%w", err)
 	}
 	if p.Resume && !snapshot.Resumable(s.run.Offset) {
+		if err := s.run.RestartSnapshot(ctx); err != nil {
+			return err
+		}
 		p.Resume, p.Fresh = false, true
 	}
 	if p.Fresh {
@@ -131,6 +134,7 @@ func (s *session) Prepare(ctx context.Context, p cdc.Plan) (err error) {
 	}
 	s.snapshots = rows.New(s.run, p, s.server, s.catalog, s.origin, s)
 	s.run.Go(s.watchRetention)
+	s.run.Go(s.watchTables)
 	return nil
 }
 
@@ -146,16 +150,35 @@ func (s *session) guard(ctx context.Context) error {
 	return s.run.Guard(len(slices.DeleteFunc(tables, func(id cdc.TableID) bool { return !s.db.settings.Captures(id) })))
 }
 
-func (s *session) warn(ctx context.Context) error {
-	warnings, err := s.server.Warnings(ctx, s.db.needs())
+// Tables implements [cdc.Session].
+func (s *session) Tables(ctx context.Context) ([]cdc.TableID, error) { return s.server.Tables(ctx) }
+
+// watchTables shows the task as waiting while the filters match no table.
+func (s *session) watchTables(ctx context.Context) error {
+	for {
+		interval := 5 * time.Second
+		if tables, err := s.Tables(ctx); err == nil {
+			f := s.db.settings.NoMatch(tables)
+			if s.run.SetNoMatch(f); f == nil {
+				interval = time.Minute
+			}
+		} else if ctx.Err() == nil {
+			seldom.Log(s.run.Log, slog.LevelDebug, "listing the tables failed", "err", err)
+		}
+		if !retry.Sleep(ctx, interval) {
+			return nil
+		}
+	}
+}
+
+// assess publishes the risks of the server's settings, and logs the settings without effect.
+func (s *session) assess(ctx context.Context) error {
+	risks, err := s.server.Risks(ctx, s.db.needs())
 	if err != nil {
 		return err
 	}
-	capture.SetWarnings(s.run.Task, "binlog", warnings)
+	s.db.settings.SetRisks("binlog", risks...)
 	if !s.run.Reconnect {
-		for _, w := range warnings {
-			s.run.Log.Warn(w.Message, "setting", w.Setting)
-		}
 		for _, w := range s.db.Warnings() {
 			s.run.Log.Warn(w)
 		}

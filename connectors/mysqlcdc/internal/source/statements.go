@@ -67,6 +67,7 @@ func (s *stream) statement(e *binlog.Event, number int) error {
 		return err
 	}
 	s.tables.forget()
+	s.reportMovedRows(statement)
 	source := s.source
 	source.Pos, source.Micros, source.Thread = e.Start, s.micros(e.Timestamp), data.Null
 	truncated, err := s.truncated(statement)
@@ -131,10 +132,25 @@ func (s *stream) truncated(statement *ddl.Statement) (*catalog.Table, error) {
 		t, err = s.catalog.Current(s.ctx, s.server.DB(), name) // the record has no row that could be misread
 	}
 	if t == nil && err == nil {
-		s.run.Log.Warn("A TRUNCATE gets no record, because its table is unknown and no longer exists",
-			"table", name.Database+"."+name.Table)
+		s.run.DeletesMissed(name.String(), "a TRUNCATE got no record: the table is unknown and no longer exists")
 	}
 	return t, err
+}
+
+// reportMovedRows reports the captured tables whose rows a definition has changed without row events.
+func (s *stream) reportMovedRows(statement *ddl.Statement) {
+	if !statement.MovesRows || s.excluded {
+		return
+	}
+	op := cdc.AnyOp
+	if statement.OnlyRemoves {
+		op = cdc.Delete
+	}
+	for _, n := range statement.Tables {
+		if s.captures(n) { // the statement's text is left out: it can hold values
+			s.run.Skipped(n.String(), op, "ALTER TABLE changed rows that the binlog does not list")
+		}
+	}
 }
 
 // checkChange fails if a statement that was logged in place of its rows may change a captured table.
@@ -142,9 +158,10 @@ func (s *stream) checkChange(statement *ddl.Statement) error {
 	if s.excluded {
 		return nil
 	}
-	table := "a captured table"
+	table, subject := "a captured table", cdc.AllTables
 	if i := slices.IndexFunc(statement.Tables, s.captures); i >= 0 {
 		table = statement.Tables[i].String()
+		subject = table
 	} else if len(statement.Tables) > 0 {
 		view, err := s.catalog.FirstView(s.ctx, s.server.DB(), statement.Tables)
 		if view == nil || err != nil {
@@ -153,8 +170,8 @@ func (s *stream) checkChange(statement *ddl.Statement) error {
 		table += " through the view " + view.String()
 	}
 	// The text is left out: it holds values of the table.
-	return s.run.Tolerate(s.incomplete(fmt.Sprintf("a statement that may change %s was logged without its rows, "+
-		"because its session had a binlog_format other than ROW", table), "binlog_format=ROW"))
+	return s.run.Tolerate(subject, cdc.AnyOp, s.incomplete(fmt.Sprintf("a statement that may change %s was logged "+
+		"without its rows, because its session had a binlog_format other than ROW", table), "binlog_format=ROW"))
 }
 
 // healer implements [catalog.Healer].

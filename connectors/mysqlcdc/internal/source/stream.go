@@ -210,7 +210,10 @@ func (s *stream) Commit(t *txn.Transaction, e *binlog.Event) error {
 }
 
 // Unreadable implements [txn.Handler].
-func (s *stream) Unreadable(cause error) error {
+func (s *stream) Unreadable(cause error) error { return s.unreadable(cdc.AllTables, cause) }
+
+// unreadable handles an event of a table, or of [cdc.AllTables], that cannot be decoded.
+func (s *stream) unreadable(table string, cause error) error {
 	const setting = "event.deserialization.failure.handling.mode"
 	err := data.Errorf("changes after %s can't be captured: %v", s.assembler.At.Position, cause)
 	switch s.db.settings.Mode(setting) {
@@ -222,5 +225,6 @@ func (s *stream) Unreadable(cause error) error {
 		seldom.Log(s.run.Log, slog.LevelWarn, "skipped an event, as "+setting+" allows", "err", err)
 	}
 	s.db.metrics.skipped.Add(1)
+	s.run.Skipped(table, cdc.AnyOp, "the connector skipped a binlog event that it could not read, as "+setting+" allows")
 	return nil
 }

@@ -22,6 +22,7 @@ func (endless) Connect(_ context.Context, r *cdc.Run) (cdc.Session, error) { ret
 func (endless) Inspect(context.Context) (cdc.State, error)                 { return cdc.State{}, nil }
 func (endless) Prepare(context.Context, cdc.Plan) error                    { return nil }
 func (endless) Snapshot(context.Context, cdc.Plan) error                   { return nil }
+func (endless) Tables(context.Context) ([]cdc.TableID, error)              { return nil, nil }
 func (endless) Close()                                                     {}
 func (endless) PutOffset(b *data.MapBuilder)                               { b.PutString("lsn", data.OfInt64(1)) }
 

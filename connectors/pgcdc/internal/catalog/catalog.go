@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 
 	"github.com/jackc/pgx/v5"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/column"
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/pgoutput"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // ErrNoTable reports that a table does not exist.
@@ -51,7 +51,6 @@ type Catalog struct {
 	run     *cdc.Run
 	options column.Options
 	columns cdc.Filter
-	keyless sync.Map // the OIDs of the tables whose missing key was logged
 
 	// The change that the stream is emitting. Owned by the holder of the emitter.
 	changed   *Table
@@ -116,7 +115,9 @@ func (c *Catalog) Relation(ctx context.Context, q Querier, r pgoutput.Relation) 
 	case present.hasPrimaryKey:
 		t.PrimaryKey = t.key
 	}
+	check := "key of " + t.id.String()
 	if err := t.init(ctx, q); err != nil || len(t.Core.Key) > 0 {
+		connectors.SetRisks(c.run.Task, check, nil)
 		return t, err
 	}
 	if generated != "" {
@@ -125,10 +126,9 @@ func (c *Catalog) Relation(ctx context.Context, q Querier, r pgoutput.Relation) 
 		return nil, advice.Hinted(connectors.ConfigError("the server does not stream the generated key column %s, so "+
 			"different rows would share a key. %s", generated, cure.Text), ". "+cure.Text, advice.Configuration, cure)
 	}
-	if _, logged := c.keyless.LoadOrStore(r.OID, true); !logged {
-		c.run.Log.Warn("the table's records have no key; message.key.columns can name one", "table", t.id.String(),
-			"reason", reason)
-	}
+	connectors.SetRisks(c.run.Task, check, []connectors.Finding{{Code: finding.UnsafeKey, Subject: t.id.String(),
+		Message: "The records of " + t.id.String() + " have no key, because " + reason + ".",
+		Cure:    advice.Edit("Add a primary key, or name a key in message.key.columns.", "message.key.columns")}})
 	return t, nil
 }
 

@@ -48,7 +48,7 @@ func newFixture(t *testing.T) *fixture {
 		t.Fatal(err)
 	}
 	log := connectortest.NewContext(t)
-	return &fixture{t, New(&cdc.Run{Settings: s, Log: log.Log()}), conn, log}
+	return &fixture{t, New(&cdc.Run{Settings: s, Log: log.Log(), Task: log}), conn, log}
 }
 
 func (f *fixture) check(err error) {

@@ -7,10 +7,12 @@ import (
 	"strings"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/cdc"
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/column"
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/pgoutput"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // Table converts the rows of one version of a table. It is not safe for concurrent use; see [Table.Clone].
@@ -50,14 +52,18 @@ func (t *Table) init(ctx context.Context, q Querier) error {
 	if err != nil {
 		return err
 	}
+	var risks []connectors.Finding
 	for i := range t.attributes {
 		a := &t.attributes[i]
 		if a.typ = types[a.typeOID]; a.typ == nil {
-			t.catalog.run.Log.Warn("the column's type was dropped later, so its values are written as strings",
-				"table", t.id.String(), "column", a.name)
+			name := t.id.String() + "." + a.name
+			risks = append(risks, connectors.Finding{Code: finding.ColumnInexact, Subject: name,
+				Message: "The values of " + name + " are written as strings, because its type was dropped later.",
+				Cure:    advice.Outside("Let consumers accept strings in this field until the stream has caught up.")})
 			a.typ, a.modifier = &column.Type{Name: "text", Kind: 'b', BuiltIn: true, Varlena: true}, -1
 		}
 	}
+	connectors.SetRisks(t.catalog.run.Task, "types of "+t.id.String(), risks)
 	return t.build()
 }
 

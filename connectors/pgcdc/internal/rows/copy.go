@@ -53,7 +53,7 @@ func (w *copyWriter) convert(line []byte) error {
 	}
 	w.arena.Next(len(line))
 	if w.row.Values, err = s.table.Row(w.arena, w.cells); err != nil {
-		return s.conn.db.run.Tolerate(err)
+		return s.conn.db.run.Tolerate(s.table.Core.ID.String(), cdc.Read, err)
 	}
 	w.row.Table, w.row.Size = s.table.Core, len(line)
 	return w.each(&w.row)

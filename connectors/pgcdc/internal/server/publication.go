@@ -8,9 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/database"
 	"github.com/troupeio/troupe/internal/advice"
-	"github.com/troupeio/troupe/internal/capture"
 )
 
 // Publish sets the replica identities, and creates or updates the publication. It changes only what differs, so a
@@ -18,7 +18,7 @@ import (
 // Before it does, it passes warn the tables that the application will no longer be able to update.
 //
 // Call it before creating the slot: the server cannot decode changes that are older than the publication.
-func (s *Server) Publish(ctx context.Context, conn *pgx.Conn, log *slog.Logger, warn func([]capture.Warning),
+func (s *Server) Publish(ctx context.Context, conn *pgx.Conn, log *slog.Logger, warn func([]connectors.Finding),
 ) (created bool, err error) {
 	in, err := s.inventory(ctx, conn)
 	if err != nil {
@@ -41,7 +41,7 @@ func (s *Server) Publish(ctx context.Context, conn *pgx.Conn, log *slog.Logger, 
 		return false, nil
 	}
 	if !in.exists {
-		warn(s.identityWarnings(in))
+		warn(s.identityRisks(in))
 	}
 	script := strings.Join(statements, "; ") // one transaction
 	log.Info("Setting up the publication", "statement", script)
@@ -85,10 +85,14 @@ func (s *Server) publicationStatements(in *inventory) ([]string, error) {
 		}
 	}
 	if s.mode == modeFiltered && len(wanted) == 0 && !in.allTables {
-		return nil, Fatal(fmt.Sprintf("No table of the database %s matches the filters, so the publication %s would "+
-			"be empty", s.Database, s.Publication), advice.NoMatch,
-			advice.Edit("Correct table.include.list. Its patterns match the whole of schema.table.",
-				"table.include.list"))
+		f := s.settings.NoMatch(in.ids())
+		if f == nil {
+			f = &connectors.Finding{Message: "No table matches the filters other than unlogged ones.",
+				Cure: advice.Outside("Run ALTER TABLE ... SET LOGGED.")}
+		}
+		// The task connects again until a table matches.
+		return nil, advice.With(connectors.Retriable(fmt.Errorf("the publication %s would be empty. %s", s.Publication,
+			f.Message)), advice.NoMatch, f.Cure)
 	}
 	name := quote(s.Publication)
 	if in.exists {

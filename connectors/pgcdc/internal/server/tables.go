@@ -141,6 +141,14 @@ func (s *Server) predict(in *inventory) {
 	}
 }
 
+func (in *inventory) ids() []cdc.TableID {
+	ids := make([]cdc.TableID, len(in.tables))
+	for i, t := range in.tables {
+		ids[i] = t.ID
+	}
+	return ids
+}
+
 // read returns the captured tables so that each row is in one of them, under the name that the stream uses if
 // that name is captured.
 func (in *inventory) read() (tables []*Table) {

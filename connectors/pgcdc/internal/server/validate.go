@@ -11,11 +11,12 @@ import (
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/replication"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
-// Check returns the problems that would keep a task from starting, and other findings. It changes nothing. The
-// error means that the server could not be examined.
-func (s *Server) Check(ctx context.Context) (problems []capture.Warning, found capture.Findings, err error) {
+// Check returns, by setting, the problems that would keep a task from starting, and other findings. It changes
+// nothing. The error means that the server could not be examined.
+func (s *Server) Check(ctx context.Context) (problems map[string][]string, found capture.Findings, err error) {
 	conn, err := s.Connect(ctx)
 	if err != nil {
 		return nil, found, err
@@ -33,10 +34,10 @@ func (s *Server) Check(ctx context.Context) (problems []capture.Warning, found c
 	if err != nil {
 		return nil, found, err
 	}
-	var r report
+	problems = map[string][]string{}
 	add := func(setting string, err error) {
 		if err != nil {
-			r.add(setting, "%v", err)
+			problems[setting] = append(problems[setting], err.Error())
 		}
 	}
 	if s.Streams {
@@ -55,13 +56,14 @@ func (s *Server) Check(ctx context.Context) (problems []capture.Warning, found c
 	if !slot.Exists { // so a snapshot is certain
 		add("database.user", s.checkReadable(in))
 	}
-	found.Warnings = s.warnings(in)
+	r := report(s.risks(in))
 	if slot.Invalidated {
-		found.Warnings = append(found.Warnings, capture.Warning{Setting: SlotSetting, Message: fmt.Sprintf(
-			"The server has invalidated the slot %s, so the changes since the stored offset are lost. Take a new "+
-				"snapshot with snapshot.mode=when_needed.", s.SlotName)})
+		r.add(finding.PositionAtRisk, s.SlotName, "The server has invalidated the slot "+s.SlotName+", so the changes "+
+			"since the stored offset are lost.", advice.Set("Take a new snapshot with snapshot.mode=when_needed. Rows "+
+			"that were deleted meanwhile get no delete record.", "snapshot.mode", "when_needed"))
 	}
-	return r, found, nil
+	found.Risks = r
+	return problems, found, nil
 }
 
 // checkReplication opens a replication connection, which tests the role, pg_hba.conf and max_wal_senders.
@@ -81,7 +83,7 @@ func (s *Server) checkReplication(ctx context.Context, slot Slot) error {
 func (s *Server) checkPublication(ctx context.Context, conn *pgx.Conn, in *inventory) error {
 	statements, err := s.publicationStatements(in)
 	if advice.Of(err).Cause == advice.NoMatch {
-		return nil // a warning: the tables may be created after the connector
+		return nil // a risk: the tables may be created after the connector
 	}
 	if len(statements) == 0 {
 		return err

@@ -187,7 +187,7 @@ func (c *changes) row(ctx context.Context, op cdc.Op, t position.Type, lsn pgout
 	*change = cdc.Change{Op: op, Table: r.table.Core, At: at, Micros: at.Micros, Size: m.Size}
 	if op != cdc.Truncate {
 		if err := r.table.Change(arena, change, m.OldKind, m.Old, m.New); err != nil {
-			if err = c.session.run.Tolerate(err); err == nil {
+			if err = c.session.run.Tolerate(r.id.String(), op, err); err == nil {
 				c.emitter.Filtered(at)
 			}
 			return err

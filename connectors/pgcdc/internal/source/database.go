@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"hash/fnv"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,11 +16,14 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/cdc"
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/position"
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/replication"
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/server"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
@@ -34,8 +38,7 @@ type Database struct {
 	// Owned by the current session.
 	born     int64 // the server's clock at the task's first connection, which orders the tasks of a connector
 	usedSlot bool
-	silences int               // streams in a row that ended in silence without a commit
-	warned   []capture.Warning // already logged
+	silences int // streams in a row that ended in silence without a commit
 }
 
 // New parses the settings. It opens no connection.
@@ -111,18 +114,24 @@ func (d *Database) Stop(ctx context.Context) error {
 	})
 }
 
-// Warnings returns the risks of the settings.
-func (d *Database) Warnings() []string {
-	warnings := d.server.IgnoredSettings()
+// Warnings returns the settings that have no effect.
+func (d *Database) Warnings() []string { return d.server.IgnoredSettings() }
+
+// Risks returns the risks of the settings.
+func (d *Database) Risks() (risks []connectors.Finding) {
 	if d.dropsSlot() {
-		warnings = append(warnings, "slot.drop.on.stop=true drops the slot whenever the task stops or moves to "+
-			"another node. The changes made until it starts again are lost.")
+		risks = append(risks, connectors.Finding{Code: finding.PositionAtRisk, Subject: "slot.drop.on.stop",
+			Message: "slot.drop.on.stop=true drops the slot whenever the task stops or moves to another node, so the " +
+				"changes made until it starts again are lost.",
+			Cure: advice.Set("Set slot.drop.on.stop=false.", "slot.drop.on.stop", "false")})
 	}
 	if !d.confirms() {
-		warnings = append(warnings, "lsn.flush.mode is manual, so the slot retains all WAL until you advance it. "+
-			"Never advance it beyond the stored offset.")
+		risks = append(risks, connectors.Finding{Code: finding.WALRetained, Subject: "lsn.flush.mode",
+			Message: "lsn.flush.mode is manual, so the slot retains all WAL until you advance it.",
+			Cure: advice.Set("Set lsn.flush.mode=connector, or advance the slot yourself, never beyond the stored "+
+				"offset.", "lsn.flush.mode", "connector")})
 	}
-	return warnings
+	return risks
 }
 
 // Validate returns, by setting, the problems that would keep a task from starting.
@@ -131,16 +140,17 @@ func (d *Database) Validate(ctx context.Context) map[string][]string {
 	if err != nil {
 		return map[string][]string{"database.hostname": {err.Error()}}
 	}
-	messages := make(map[string][]string)
-	for _, p := range problems {
-		messages[p.Setting] = append(messages[p.Setting], p.Message)
-	}
-	return messages
+	return problems
 }
 
-// Inspect returns the WAL that the slot retains, and all problems and warnings.
+// Inspect returns the WAL that the slot retains, and the risks. The first ones would keep a task from starting.
 func (d *Database) Inspect(ctx context.Context, _ *data.MapValue) (capture.Findings, error) {
 	problems, found, err := d.server.Check(ctx)
-	found.Warnings = slices.Concat(problems, found.Warnings)
+	var first []connectors.Finding
+	for _, setting := range slices.Sorted(maps.Keys(problems)) {
+		first = append(first, connectors.Finding{Code: finding.CaptureSetup, Subject: setting,
+			Message: strings.Join(problems[setting], "; ")})
+	}
+	found.Risks = slices.Concat(first, found.Risks)
 	return found, err
 }

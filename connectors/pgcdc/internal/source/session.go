@@ -86,15 +86,25 @@ func (s *session) connect(ctx context.Context) (err error) {
 	return s.server.Wrap(err, "identifying the server")
 }
 
+// Tables implements [cdc.Session].
+func (s *session) Tables(ctx context.Context) (ids []cdc.TableID, err error) {
+	tables, err := server.Get(ctx, s.shared, s.server.Captured)
+	for _, t := range tables {
+		ids = append(ids, t.ID)
+	}
+	return ids, err
+}
+
 // Prepare sets up the publication and the slot, and fixes the position at which the stream will begin.
 func (s *session) Prepare(ctx context.Context, plan cdc.Plan) (err error) {
 	if plan.Resume && (s.useSlot || !snapshot.Resumable(s.run.Offset)) {
-		s.run.Log.Warn("The interrupted snapshot cannot be resumed and starts over. " +
-			"A row that it had sent and that was deleted since remains in its topic.")
+		if err := s.run.RestartSnapshot(ctx); err != nil {
+			return err
+		}
 		plan.Resume, plan.Fresh = false, true
 	}
 	if s.db.settings.Values.Int("guardrail.collections.max") > 0 {
-		tables, err := server.Get(ctx, s.shared, s.server.Captured)
+		tables, err := s.Tables(ctx)
 		if err != nil {
 			return err
 		}
@@ -155,7 +165,7 @@ func (s *session) markSnapshotDue(ctx context.Context, plan cdc.Plan) error {
 
 func (s *session) publish(ctx context.Context, plan cdc.Plan) error {
 	created, err := server.Get(ctx, s.shared, func(ctx context.Context, conn *pgx.Conn) (bool, error) {
-		return s.server.Publish(ctx, conn, s.run.Log, s.warn)
+		return s.server.Publish(ctx, conn, s.run.Log, s.setRisks)
 	})
 	if err == nil && created && s.slot.Exists && !(plan.Fresh && plan.Data) {
 		s.run.Log.Warn(fmt.Sprintf("The publication %s did not exist, although the slot %s does. The task will "+

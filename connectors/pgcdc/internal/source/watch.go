@@ -2,9 +2,9 @@ package source
 
 import (
 	"context"
-	"slices"
 	"time"
 
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/database"
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/replication"
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/server"
@@ -13,13 +13,14 @@ import (
 )
 
 const (
-	slotInterval     = 5 * time.Second
-	warningsInterval = time.Minute
+	slotInterval  = 5 * time.Second
+	risksInterval = time.Minute
 )
 
-// watch reports the retained WAL and the warnings now, and keeps them current until the session ends.
+// watch reports the retained WAL and the risks now, and keeps them current until the session ends.
 func (s *session) watch(ctx context.Context) error {
-	if err := s.reportWarnings(ctx); err != nil || !s.server.Streams {
+	waiting, err := s.assess(ctx)
+	if err != nil || !s.server.Streams {
 		return err
 	}
 	if err := s.reportSlot(ctx); err != nil {
@@ -28,8 +29,8 @@ func (s *session) watch(ctx context.Context) error {
 	s.run.Go(func(ctx context.Context) error {
 		for n := time.Duration(1); retry.Sleep(ctx, slotInterval); n++ {
 			err := s.reportSlot(ctx)
-			if err == nil && n%(warningsInterval/slotInterval) == 0 {
-				err = s.reportWarnings(ctx)
+			if err == nil && (waiting || n%(risksInterval/slotInterval) == 0) {
+				waiting, err = s.assess(ctx)
 			}
 			// A stopping server waits for its replication connections. While the task is paused or Kafka is
 			// slow, the stream is not read, and only this query can notice that.
@@ -53,22 +54,17 @@ func (s *session) reportSlot(ctx context.Context) error {
 	return err
 }
 
-func (s *session) reportWarnings(ctx context.Context) error {
-	warnings, err := server.Get(ctx, s.shared, s.server.Warnings)
+// assess publishes the risks, and reports whether the task waits for a table.
+func (s *session) assess(ctx context.Context) (waiting bool, err error) {
+	found, err := server.Get(ctx, s.shared, s.server.Assess)
 	if err != nil {
-		return err
+		return true, err // so that the next check comes soon
 	}
-	capture.SetWarnings(s.run.Task, "publication", warnings)
-	s.warn(warnings)
-	return nil
+	s.setRisks(found.Risks)
+	s.run.SetNoMatch(found.NoMatch)
+	return found.NoMatch != nil, nil
 }
 
-// warn logs the warnings that are new.
-func (s *session) warn(warnings []capture.Warning) {
-	for _, w := range warnings {
-		if !slices.Contains(s.db.warned, w) {
-			s.run.Log.Warn(w.Message)
-		}
-	}
-	s.db.warned = warnings
+func (s *session) setRisks(risks []connectors.Finding) {
+	s.db.settings.SetRisks("publication", risks...)
 }

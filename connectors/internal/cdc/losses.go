@@ -1,0 +1,175 @@
+package cdc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
+)
+
+// AllTables is the subject of a loss whose tables are unknown, or too many to list.
+const AllTables = "the captured tables"
+
+// maxGapTables is the number of tables up to which each one gets a loss of its own after a gap.
+const maxGapTables = finding.Max / 2
+
+// pendingLosses counts the losses that occur between two batches. The zero value is ready, and it is safe for
+// concurrent use.
+type pendingLosses struct {
+	any    atomic.Bool // counts is not empty
+	mu     sync.Mutex
+	counts map[lossKey]*connectors.Finding
+}
+
+type lossKey struct{ code, subject string }
+
+// countLoss counts one occurrence of a loss. It calls describe only for the first one in a batch.
+func (s *Settings) countLoss(code, subject string, describe func() (message string, cure advice.Cure)) {
+	p, key := &s.losses, lossKey{code, subject}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.counts[key] == nil {
+		if p.counts == nil {
+			p.counts = map[lossKey]*connectors.Finding{}
+		}
+		message, cure := describe()
+		p.counts[key] = &connectors.Finding{Code: code, Subject: subject, Message: message, Cure: cure}
+		p.any.Store(true)
+	}
+	p.counts[key].Count++
+}
+
+// reportLosses passes the counted losses to the worker. The emitter calls it before each batch.
+func (s *Settings) reportLosses() {
+	p := &s.losses
+	if !p.any.Load() {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, f := range p.counts {
+		connectors.ReportLoss(s.taskContext, *f)
+	}
+	clear(p.counts)
+	p.any.Store(false)
+}
+
+// RowsMissing reports that rows of a table, or of [AllTables], may be missing or outdated. because is a clause.
+func (r *Run) RowsMissing(table, because string) {
+	r.Settings.countLoss(finding.RowsMissing, table, func() (string, advice.Cure) {
+		cure := advice.Cure{Tables: []string{table},
+			Text: "Fix the cause, and take a snapshot of the table: a blocking one if it has no primary key."}
+		if table == AllTables {
+			cure = advice.Outside("Fix the cause, take a snapshot of the affected tables, and dismiss this finding.")
+		}
+		return fmt.Sprintf("Rows of %s may be missing or outdated in Kafka, because %s.", table, because), cure
+	})
+}
+
+// DeletesMissed reports that rows of a table, or of [AllTables], may have been removed without a record.
+func (r *Run) DeletesMissed(table, because string) {
+	r.Settings.countLoss(finding.DeletesMissed, table, func() (string, advice.Cure) {
+		return fmt.Sprintf("Kafka may keep rows of %s that the database no longer has, because %s.", table, because),
+			advice.Outside("A snapshot sends no deletes. Remove these rows from the destination, or empty it and then " +
+				"take a snapshot; then dismiss this finding.")
+	})
+}
+
+// AnyOp stands for a change whose operation is unknown.
+const AnyOp Op = 0
+
+// Skipped reports a change of a table, or of [AllTables], that gets no record although the settings select it.
+func (r *Run) Skipped(table string, op Op, because string) {
+	if r.Settings.Skips(op) {
+		return
+	}
+	if op == Delete || op == Truncate || op == AnyOp && !r.Settings.Skips(Delete) {
+		r.DeletesMissed(table, because)
+	}
+	if op != Delete && op != Truncate {
+		r.RowsMissing(table, because)
+	}
+}
+
+// AwaitLosses blocks until the losses so far are stored. Call it before a step that destroys their evidence.
+func (r *Run) AwaitLosses(ctx context.Context) error {
+	r.Settings.reportLosses()
+	return connectors.AwaitLosses(ctx, r.Task)
+}
+
+// RestartSnapshot reports that an interrupted first snapshot starts over at a new position.
+func (r *Run) RestartSnapshot(ctx context.Context) error {
+	r.DeletesMissed(AllTables, "an interrupted snapshot could not be resumed and started over")
+	return r.AwaitLosses(ctx)
+}
+
+// reportPlan reports the changes and rows that a plan omits. The plan may replace the slot or the history, so
+// reportPlan returns only when the losses are stored.
+func (r *Run) reportPlan(session Session, state State, plan Plan) error {
+	var because string
+	gap := state.AcceptedGap || plan.Fresh && (state.Gap != nil || state.NoSchema != nil)
+	switch {
+	case state.AcceptedGap:
+		because = "the connector continued after a gap in the database's log"
+	case gap:
+		because = "the connector could not continue at its offset and started over"
+		r.Log.Info("Starting over with a new snapshot, as snapshot.mode allows",
+			"reason", errors.Join(state.Gap, state.NoSchema))
+	case state.InSnapshot && !plan.Data:
+		because = "the connector stopped during its snapshot and snapshot.mode omits the remaining rows"
+	default:
+		return nil
+	}
+	all, err := session.Tables(r.ctx)
+	if err != nil {
+		return err
+	}
+	if gap && !r.Settings.Skips(Delete) {
+		r.DeletesMissed(AllTables, because)
+		r.Settings.reportLosses() // first, so that it is the loss that the connector's health names
+	}
+	if tables := r.Settings.dataTables(all); len(tables) > maxGapTables {
+		r.RowsMissing(AllTables, because)
+	} else {
+		for _, id := range tables {
+			r.RowsMissing(id.String(), because)
+		}
+	}
+	return r.AwaitLosses(r.ctx)
+}
+
+// ValueLost reports that a record lacks the value of a column. what continues a sentence that begins with the column.
+// A snapshot cures the loss once the cause is gone. It is safe for concurrent use.
+func (t *Table) ValueLost(column int, what string, cure advice.Cure) {
+	name := t.qualified(&t.Columns[column])
+	for i := range t.fields {
+		if f := &t.fields[i]; f.column == column && f.mask != nil && f.mask.kind == maskConstant {
+			return
+		}
+	}
+	t.settings.countLoss(finding.ColumnValueLost, name, func() (string, advice.Cure) {
+		cure.Text, cure.Tables = cure.Text+" Then take a snapshot of the table.", []string{t.name}
+		return "Column " + name + " " + what + ".", cure
+	})
+}
+
+var cureOmitted = advice.Set("Set include.unknown.datatypes=true, or omit the column with column.exclude.list.",
+	"include.unknown.datatypes", "true")
+
+// reportOmitted reports the columns of unsupported types, which a new record of the table lacks.
+func (t *Table) reportOmitted() {
+	for _, i := range t.omitted {
+		t.ValueLost(i, "is omitted from records, because its type "+t.Columns[i].TypeName+" is not supported",
+			cureOmitted)
+	}
+}
+
+// SetRisks is [connectors.SetRisks] for the task that has these settings. It does nothing outside a task.
+func (s *Settings) SetRisks(check string, risks ...connectors.Finding) {
+	connectors.SetRisks(s.taskContext, check, risks)
+}

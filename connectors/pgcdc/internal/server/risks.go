@@ -1,0 +1,241 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/cdc"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
+)
+
+// Assessment is the result of comparing the filters with the tables and the publication.
+type Assessment struct {
+	// Risks name the changes that will not reach Kafka although the filters select them, and the tables that the
+	// publication keeps the application from updating.
+	Risks []connectors.Finding
+	// NoMatch is the reason why no change can come at all, or nil.
+	NoMatch *connectors.Finding
+}
+
+// Assess examines the tables and the publication.
+func (s *Server) Assess(ctx context.Context, conn *pgx.Conn) (Assessment, error) {
+	in, err := s.inventory(ctx, conn)
+	if err != nil {
+		return Assessment{}, err
+	}
+	risks := s.risks(in)
+	return Assessment{risks, s.noChanges(in, risks)}, nil
+}
+
+// noChanges returns the risk that explains why the stream can have no change of a captured table, or nil.
+func (s *Server) noChanges(in *inventory, risks []connectors.Finding) *connectors.Finding {
+	streamed := func(t *Table) bool { return t.captured && t.published && !s.settings.IsSignalTable(t.ID) }
+	if f := s.noMatch(in); f != nil || s.capturesMessages() || slices.ContainsFunc(in.tables, streamed) {
+		return f
+	}
+	if i := slices.IndexFunc(risks, func(f connectors.Finding) bool {
+		return f.Code == finding.ChangesNotCaptured
+	}); i >= 0 {
+		return &risks[i]
+	}
+	return nil
+}
+
+// capturesMessages reports whether the user has asked for logical messages, which need no table.
+func (s *Server) capturesMessages() bool {
+	return s.Streams && strings.TrimSpace(s.settings.Raw["message.prefix.include.list"]) != ""
+}
+
+func (s *Server) noMatch(in *inventory) *connectors.Finding {
+	if s.capturesMessages() {
+		return nil
+	}
+	return s.settings.NoMatch(in.ids())
+}
+
+// report collects risks.
+type report []connectors.Finding
+
+func (r *report) add(code, subject, message string, cure advice.Cure) {
+	*r = append(*r, connectors.Finding{Code: code, Subject: subject, Message: message, Cure: cure})
+}
+
+// tables adds a risk of the tables that satisfy f, if there are any. Their names fill the first verb.
+func (r *report) tables(tables []*Table, f func(*Table) bool, code string, cure advice.Cure, format string,
+	args ...any) {
+	if list := names(tables, f); list != "" {
+		r.add(code, list, fmt.Sprintf(format, append([]any{list}, args...)...), cure)
+	}
+}
+
+// names lists the first tables that satisfy f.
+func names(tables []*Table, f func(*Table) bool) string {
+	var list []string
+	for _, t := range tables {
+		if f(t) {
+			list = append(list, t.ID.String())
+		}
+	}
+	return abbreviate(list)
+}
+
+func abbreviate(list []string) string {
+	const most = 10
+	if len(list) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(list[:most], ", "), len(list)-most)
+	}
+	return strings.Join(list, ", ")
+}
+
+func (s *Server) risks(in *inventory) []connectors.Finding {
+	var r report
+	read := in.read()
+	if f := s.noMatch(in); f != nil {
+		r = append(r, *f)
+	} else if unused := abbreviate(s.unusedPatterns(in)); unused != "" {
+		r.add(finding.NoTableMatches, unused, "No captured table matches "+unused+" in table.include.list.",
+			advice.Edit("Check the spelling in table.include.list, the schema filters, and whether the table was "+
+				"renamed. Views are not captured.", "table.include.list"))
+	}
+	if s.settings.SnapshotMode != "no_data" {
+		r.tables(read, func(t *Table) bool { return !t.readable }, finding.SnapshotHindered,
+			advice.Outside("Grant database.user SELECT on these tables and USAGE on their schemas."),
+			"Snapshots cannot read %s.")
+		r.tables(read, func(t *Table) bool { return t.rowSecurity }, finding.SnapshotHindered,
+			advice.Outside("Give database.user the attribute BYPASSRLS."),
+			"Row-level security hides rows of %s from snapshots.")
+	}
+	if s.Streams {
+		s.streamRisks(&r, in, read)
+		s.keyRisks(&r, in, read)
+		r = append(r, s.identityRisks(in)...)
+	}
+	return r
+}
+
+// unusedPatterns returns the patterns of table.include.list that match no captured table.
+func (s *Server) unusedPatterns(in *inventory) []string {
+	var captured []string
+	for _, t := range in.tables {
+		if t.captured {
+			captured = append(captured, t.ID.String())
+		}
+	}
+	return s.settings.Patterns("table.include.list").Unused(captured)
+}
+
+func (s *Server) streamRisks(r *report, in *inventory, read []*Table) {
+	published := func(t *Table) bool { return t.published }
+	// The partitioned tables with a partition whose changes are in no captured topic.
+	silent := make(map[*Table]bool)
+	for _, t := range in.tables {
+		if !t.Partitioned && !t.captured && !t.under(published) {
+			for above := t.parent; above != nil; above = above.parent {
+				silent[above] = !in.viaRoot
+			}
+		}
+	}
+	const code = finding.ChangesNotCaptured
+	alter := "ALTER PUBLICATION " + quote(s.Publication)
+	r.tables(in.tables, func(t *Table) bool { return t.captured && silent[t] }, code,
+		advice.Edit("Add the partitions to table.include.list, or set publish.via.partition.root=true and run "+alter+
+			" SET (publish_via_partition_root = true).", "table.include.list", viaRootSetting),
+		"Changes of %s are not captured, because the server sends them under the names of the partitions.")
+	r.tables(read, func(t *Table) bool { return t.under(published) }, code,
+		advice.Edit("Add that table to table.include.list.", "table.include.list"),
+		"Changes of %s are not captured, because the publication %s sends them under the name of the partitioned "+
+			"table.", s.Publication)
+	r.tables(read, func(t *Table) bool { return t.unlogged }, code,
+		advice.Outside("Run ALTER TABLE ... SET LOGGED, or list these tables in table.exclude.list."),
+		"Changes of %s are not captured, because unlogged tables write no WAL.")
+	cure := advice.Outside("Run " + alter + " ADD TABLE for them, and take an incremental snapshot of them.")
+	if s.mode == modeFiltered {
+		cure = advice.Restart("Restart the task, which adds them, and take an incremental snapshot of them.")
+	}
+	r.tables(read, func(t *Table) bool {
+		return !t.published && !t.unlogged && !t.under(published) && (!t.Partitioned || in.viaRoot)
+	}, code, cure, "Changes of %s are not captured, because the publication %s lacks these tables.", s.Publication)
+
+	var omitted []string
+	for name, lost := range map[string]bool{
+		"insert": !in.inserts && !s.settings.Skips(cdc.Create), "update": !in.updates && !s.settings.Skips(cdc.Update),
+		"delete":   !in.deletes && !s.settings.Skips(cdc.Delete),
+		"truncate": !in.truncates && !s.settings.Skips(cdc.Truncate),
+	} {
+		if lost {
+			omitted = append(omitted, name)
+		}
+	}
+	if slices.Sort(omitted); len(omitted) > 0 {
+		r.add(code, s.Publication, fmt.Sprintf("The publication %s does not publish %s, so these changes are not "+
+			"captured.", s.Publication, strings.Join(omitted, ", ")), advice.Outside("Run "+alter+" SET (publish = "+
+			"'insert, update, delete, truncate'), or list them in skipped.operations."))
+	}
+	if s.settings.Values.Bool(viaRootSetting) && !in.viaRoot {
+		r.add(finding.CaptureSetup, viaRootSetting, viaRootSetting+" has no effect on the existing publication.",
+			advice.Outside("Run "+alter+" SET (publish_via_partition_root = true)."))
+	}
+	if s.mode == modeFiltered && in.allTables {
+		r.add(finding.CaptureSetup, s.Publication, "The publication "+s.Publication+" is for all tables and cannot be "+
+			"filtered, so the connector receives all changes and drops those of other tables.",
+			advice.Set("Set "+PublicationModeSetting+"=all_tables.", PublicationModeSetting, "all_tables"))
+	}
+}
+
+// keyRisks names the tables whose keys or old rows are not what a consumer would expect.
+func (s *Server) keyRisks(r *report, in *inventory, read []*Table) {
+	const code, setting = finding.UnsafeKey, "message.key.columns"
+	r.tables(read, func(t *Table) bool { return t.partialKey && !s.settings.OverridesKey(t.ID) }, code,
+		advice.Edit("Publish the column, or set message.key.columns to other columns that identify a row.", setting),
+		"The stream lacks a primary key column of %s, because the column is generated or is not in the column list "+
+			"of the publication %s.", s.Publication)
+	r.tables(read, func(t *Table) bool { return t.deferrable && !s.settings.OverridesKey(t.ID) }, code,
+		advice.Edit("Make the key NOT DEFERRABLE, or set message.key.columns to columns that never change.", setting),
+		"The primary key of %s is DEFERRABLE, so consumers can lose a row when a transaction moves a key from one "+
+			"row to another.")
+	r.tables(read, func(t *Table) bool {
+		return t.otherIndex && s.identityOf(t) == 'i' && !s.settings.OverridesKey(t.ID)
+	}, code, advice.Edit("Set message.key.columns to the identity's columns, or use REPLICA IDENTITY DEFAULT or FULL.",
+		setting), "The replica identity of %s lacks a primary key column, so a delete fails the task, and a changed "+
+		"key leaves its old row in the topic.")
+	r.tables(in.tables, func(t *Table) bool {
+		return !t.Partitioned && s.identityOf(t) != 'f' &&
+			t.under(func(root *Table) bool { return root.captured && root.published && s.identityOf(root) == 'f' })
+	}, finding.ColumnInexact, advice.Outside("Run ALTER TABLE ... REPLICA IDENTITY FULL on each partition."),
+		"The old rows of the partitions %s are incomplete, because they do not inherit REPLICA IDENTITY FULL from "+
+			"their partitioned table.")
+}
+
+// identityOf returns the kind of replica identity that a table has once the task has started.
+func (s *Server) identityOf(t *Table) byte {
+	if rule := s.identityRule(t); rule != nil {
+		return rule.kind
+	}
+	return t.identity
+}
+
+// identityRisks names the published tables without a replica identity.
+func (s *Server) identityRisks(in *inventory) (r report) {
+	if !in.updates && !in.deletes {
+		return nil
+	}
+	published := func(t *Table) bool { return t.published }
+	r.tables(in.tables, func(t *Table) bool {
+		identity, index := t.identity, t.identityName
+		if rule := s.identityRule(t); rule != nil {
+			identity, index = rule.kind, rule.index
+		}
+		usable := identity == 'f' || identity == 'd' && t.hasKey || identity == 'i' && index != ""
+		return !usable && !t.Partitioned && (t.published || t.under(published))
+	}, finding.NoReplicaIdentity, advice.Outside("Give them a primary key or REPLICA IDENTITY FULL, or publish only "+
+		"the captured tables with publication.autocreate.mode=filtered."),
+		"PostgreSQL rejects the application's own UPDATE and DELETE on %s, because these tables are in the "+
+			"publication %s and have no replica identity.", s.Publication)
+	return r
+}
