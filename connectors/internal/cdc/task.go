@@ -65,6 +65,9 @@ func (t *task) Start(ctx context.Context, tc connectors.SourceTaskContext, confi
 	if transactional, ok := tc.(connectors.Transactional); ok {
 		t.boundaries = transactional.TransactionContext()
 	}
+	if a, ok := t.database.(assessor); ok {
+		t.settings.SetRisks("settings", a.Risks()...)
+	}
 	t.resolveRepaired(offset)
 	t.stored.Store(&storedOffset{replaced: make(chan struct{})})
 	connectors.OnOffsetsStored(tc, t.offsetsStored)

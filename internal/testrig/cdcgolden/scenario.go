@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/internal/testrig/golden"
+	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
 // scenario is a line with steps.
@@ -58,8 +59,8 @@ type step struct {
 
 	Logged []string
 	Error  any
-	// Fails and Warns are set by corrections: texts that the task's error and a warning must contain.
-	Fails, Warns string
+	// Fails, Warns and Waits are set by corrections: texts that the task's error, a warning and its wait must contain.
+	Fails, Warns, Waits string
 }
 
 func (s *step) fails() bool { return s.Error != nil || s.Fails != "" }
@@ -263,6 +264,10 @@ func (r *replay) poll(s *step) (out []string) {
 	}
 	if r.task == nil {
 		return compareRecords(nil, want, r.release, r.numbered)
+	}
+	if s.Waits != "" {
+		tier.Eventually(r.t, "the wait "+s.Waits, func() bool { return strings.Contains(r.task.Waits(), s.Waits) })
+		return r.drain()
 	}
 	first := len(r.received)
 	err := r.task.await(func(e *entry) bool {

@@ -44,3 +44,8 @@
       - {table: a, key: {id: 2}, op: r, after: {id: 2, v: b, "n": 1}}
       - {table: a, key: {id: 3}, op: r, after: {id: 3, v: in the gap, "n": 1}}
       - {table: a, key: {id: 4}, op: r, after: {id: 4, v: d, "n": 1}, snapshot: last}
+
+- cases: [postgres/publication_filtered_no_match]
+  reason: Filters that match no table fail the task. Troupe waits until a table matches.
+  remove: [/steps/1/error]
+  set: {/steps/1/waits: No table matches}

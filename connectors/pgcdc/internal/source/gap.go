@@ -40,7 +40,7 @@ func (s *session) Inspect(ctx context.Context) (state cdc.State, err error) {
 			advice.Outside("Let the standby catch up with its primary."))
 	default:
 		if reason := s.accept(gap); reason != "" {
-			s.run.Log.Info(s.describe(gap) + ". " + reason)
+			s.run.Log.Warn(s.describe(gap) + ". " + reason)
 			s.useSlot, s.passedGap = gap != position.SlotAhead, true
 			// Behind an offset of Debezium, a slot that is ahead is normal, and an unfinished snapshot starts over.
 			state.AcceptedGap = s.resume.SystemID != 0 || gap != position.SlotAhead && !state.InSnapshot
