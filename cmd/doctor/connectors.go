@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -137,6 +138,10 @@ func (d *doctor) examineCapture(ctx context.Context, c *connectorReport, catalog
 	}
 	for _, w := range catalog.PluginWarnings(raw, config) {
 		c.add(levelNote, w.Setting, w.Message, "")
+	}
+	for _, risk := range catalog.Risks(raw, config) {
+		w := cluster.WarningOf(risk)
+		c.add(levelNote, cmp.Or(w.Setting, risk.Subject), w.Message, "")
 	}
 	found, err := catalog.Inspect(ctx, raw, nil) // only the log depends on the offsets
 	if err != nil && !c.has(levelProblem) {      // validation has probably reported the same error
