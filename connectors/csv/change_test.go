@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors/file/faketask"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 func sum(text string) string {
@@ -88,6 +89,9 @@ func TestFileIsKnownByItsContent(t *testing.T) {
 				if n := c.Logged("level=WARN"); n > 1 || n == 1 != tc.another {
 					t.Errorf("warned %d times", n)
 				}
+				if got := c.Losses(); len(got) > 0 != (tc.another && how != "running" && tc.tuesday != "") {
+					t.Errorf("got the losses %+v", got)
+				}
 				faketask.Append(t, path, "8,Hans\n")
 				if len(tc.tuesday) > 0 {
 					if got := f.rows(1); !strings.Contains(got[0], "Hans") {
@@ -141,6 +145,10 @@ func TestLastRowWithoutLineEnd(t *testing.T) {
 				f.None()
 				if n := c.Logged("level=WARN"); n != tc.warn {
 					t.Errorf("warned %d times, want %d", n, tc.warn)
+				}
+				if got := c.Losses(); len(got) > 0 != (name == "more of it") ||
+					len(got) > 0 && got[0].Code != finding.PartialRow {
+					t.Errorf("got the losses %+v", got)
 				}
 			}))
 		}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -15,6 +16,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/file/faketask"
 	"github.com/troupeio/troupe/internal/charset"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // in encodes text.
@@ -49,9 +51,10 @@ func (f *follower) finishes() {
 		ctx, cancel := context.WithTimeout(f.t.Context(), 20*time.Millisecond)
 		recs, err := f.Task.Poll(ctx)
 		cancel()
-		if err != nil || len(recs) > 0 {
+		if err != nil || slices.ContainsFunc(recs, func(r data.Record) bool { return !r.OffsetOnly }) {
 			f.t.Fatalf("got %v, %v; want nothing", recs, err)
 		}
+		f.All = append(f.All, recs...)
 		if ok, err := f.Task.(connectors.Finisher).Finished(); err != nil {
 			f.t.Fatal(err)
 		} else if ok {
@@ -281,6 +284,16 @@ func TestSkippedRows(t *testing.T) {
 			f.finishes()
 			if c.Logged(tc.logged) == 0 {
 				t.Errorf("%q is not logged", tc.logged)
+			}
+			got := c.Losses()
+			if len(got) != 1 || got[0].Code != finding.RowsSkipped || got[0].Subject != path {
+				t.Fatalf("got the losses %+v", got)
+			}
+			c.ResolveLoss(got[0].Code, path)
+			c.Commit(f.All)
+			follow(t, c, "file", path, "delimiter", ";", "on.error", "skip").finishes()
+			if got := c.Losses(); len(got) > 0 {
+				t.Errorf("a restart reports the rows again: %+v", got)
 			}
 		}))
 	}

@@ -159,7 +159,7 @@ func testSourceStory(t *testing.T) {
 	}
 	faketask.Append(t, path, "nr\n6\n")
 	f.want("{nr=6}@5")
-	for _, text := range []string{"The file was replaced", "The file was truncated"} {
+	for _, text := range []string{"The file was replaced", "was truncated at byte 19, and at least 8 bytes"} {
 		if tc.Logged(text) != 1 {
 			t.Errorf("%q is not logged once", text)
 		}
@@ -169,7 +169,7 @@ func testSourceStory(t *testing.T) {
 	tc.Store(f.All[0].SourcePartition, data.NewStringMap("position", data.OfInt64(1000)))
 	f = follow(t, tc, "file", path)
 	f.want("{nr=6}@5")
-	if tc.Logged("past the end") != 1 {
+	if !strings.Contains(tc.Losses()[0].Message, "after byte 1000 are missing") {
 		t.Error("the position past the end is not warned of")
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/file/faketask"
 	"github.com/troupeio/troupe/connectors/file/textfile"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // must is for steps of a test that have to work.
@@ -196,7 +197,7 @@ func TestFileComesAfterTheStart(t *testing.T) {
 
 // TestLongLines: a line without an end takes no memory without bound, and says where it is.
 func TestLongLines(t *testing.T) {
-	const most = 100_000
+	const most, skipped = 100_000, "code=" + finding.RowsSkipped
 	long := strings.Repeat("x", 3<<20)
 	hole := strings.Repeat("\x00", 3<<20)
 	for name, tc := range map[string]struct {
@@ -206,10 +207,11 @@ func TestLongLines(t *testing.T) {
 		err      string
 		warn     string
 	}{
-		"fails":                  {"a\n" + long, nil, []string{"a"}, "the line at byte 2 of ", ""},
-		"is skipped":             {"a\n" + long + "\nb\n", []string{"errors.tolerance", "all"}, []string{"a", "b"}, "", "Skipping a line"},
-		"is skipped, crlf":       {long + "\r\nb\r\n", []string{"errors.tolerance", "all"}, []string{"b"}, "", "Skipping a line"},
-		"has no end yet":         {"a\n" + long, []string{"errors.tolerance", "all"}, []string{"a"}, "", "Skipping a line"},
+		"fails": {"a\n" + long, nil, []string{"a"}, "the line at byte 2 of ", ""},
+		"is skipped": {"a\n" + long + "\nb\n", []string{"errors.tolerance", "all"},
+			[]string{"a", "b"}, "", skipped},
+		"is skipped, crlf":       {long + "\r\nb\r\n", []string{"errors.tolerance", "all"}, []string{"b"}, "", skipped},
+		"has no end yet":         {"a\n" + long, []string{"errors.tolerance", "all"}, []string{"a"}, "", skipped},
 		"a hole":                 {hole + "a\nb\n", nil, []string{"a", "b"}, "", "bytes=3145728"},
 		"a hole between":         {"a\n" + hole + "b\n", nil, []string{"a", "b"}, "", "position=2 bytes=3145728"},
 		"a small hole":           {"a\n" + hole[:textfile.HoleBytes] + "b\nc\n", nil, []string{"a", "b", "c"}, "", "position=2 bytes=4096"},

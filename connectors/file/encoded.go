@@ -44,8 +44,8 @@ func (t *SourceTask) openEncoded() (*encoded, error) {
 	if e.File = f; t.start == 0 {
 		return e, nil
 	}
-	if st, err := os.Stat(t.path); other || err == nil && !f.AfterLine() && st.Size() != t.start {
-		t.tc.Log().Warn("No line ends at the stored position, so the file must have been replaced or written over; reading it from its start", "file", t.path, "position", t.start)
+	if st, err := os.Stat(t.path); err == nil && (other || !f.AfterLine() && st.Size() != t.start) {
+		t.startOver("No line ends at the stored position, so the file must have been replaced or written over", st)
 		return e, e.Reopen()
 	}
 	return e, nil

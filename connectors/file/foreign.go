@@ -4,20 +4,33 @@ import (
 	"bytes"
 	"fmt"
 
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/charset"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
-// warnOfEncoding says once that lines are no text in the encoding in which they are read.
-// They come all the same, with � in place of what can't be read, as in Kafka Connect.
-func (t *SourceTask) warnOfEncoding(lines []byte) {
-	if t.warned {
-		return
+// reportGarbled reports n lines that are not valid in their encoding. As in Kafka Connect, they are sent with U+FFFD
+// in place of the invalid bytes. lines is text that contains them.
+func (t *SourceTask) reportGarbled(lines []byte, n int) {
+	if t.garbled == "" {
+		t.garbled = t.encodingCure(lines)
 	}
-	t.warned = true
-	is, likely := "UTF-8", ""
+	is := "UTF-8"
+	if t.text != nil {
+		is = t.text.Encoding()
+	}
+	connectors.ReportLoss(t.tc, connectors.Finding{Code: finding.TextReplaced, Subject: t.tail.Path(), Count: int64(n),
+		Message: fmt.Sprintf("Lines of %s are not valid %s, and their records have U+FFFD in place of invalid bytes.",
+			t.tail.Path(), is),
+		Cure: advice.Edit(t.garbled+" Reset the offsets to send the lines again.", encodingKey)})
+}
+
+// encodingCure names the encoding that lines seem to have.
+func (t *SourceTask) encodingCure(lines []byte) string {
+	likely := ""
 	switch {
 	case t.text != nil && t.text.Encoding() != "UTF-8":
-		is = t.text.Encoding()
 	case bytes.Count(lines, []byte{0}) > len(lines)/3: // they are in its ASCII characters
 		likely = "UTF-16LE"
 		if lines[0] == 0 || lines[0] == 0xfe {
@@ -26,9 +39,8 @@ func (t *SourceTask) warnOfEncoding(lines []byte) {
 	default:
 		likely = charset.Guess(lines)
 	}
-	advice := `the setting "encoding" names another`
-	if likely != "" {
-		advice = fmt.Sprintf("it looks like %s, which encoding=%s reads", likely, likely)
+	if likely == "" {
+		return "Set encoding to the file's charset."
 	}
-	t.tc.Log().Warn("The file is no text in "+is+", and records have � in place of what can't be read; "+advice, "file", t.path)
+	return fmt.Sprintf("The file looks like %s, which encoding=%s reads.", likely, likely)
 }

@@ -2,12 +2,16 @@ package file
 
 import (
 	"bytes"
+	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/file/textfile"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/commonconfig"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // A line that has no end within maxLine bytes counts as one that has none, unless the
@@ -64,12 +68,18 @@ func (t *SourceTask) bound() error {
 	if len(t.tail.Bytes()) <= t.maxLine || t.skipping {
 		return nil
 	}
-	err := data.Errorf("reading the line at byte %d of %s: it has more than %d bytes and no end; longer lines are read if %s is larger, and errors.tolerance=all skips them",
-		t.tail.Pos(), t.tail.Path(), t.maxLine, requestSize)
 	if !t.tolerant {
-		return err
+		return data.Errorf("reading the line at byte %d of %s: it has more than %d bytes and no end; longer lines are "+
+			"read if %s is larger, and errors.tolerance=all skips them",
+			t.tail.Pos(), t.tail.Path(), t.maxLine, requestSize)
 	}
-	t.tc.Log().Warn("Skipping a line", "file", t.path, "position", t.tail.Pos(), "err", err)
+	path, pos := t.tail.Path(), t.tail.Pos()
+	connectors.ReportLoss(t.tc, connectors.Finding{Code: finding.RowsSkipped, Subject: path,
+		Offsets: &connectors.OffsetRange{First: pos, Last: pos},
+		Message: fmt.Sprintf("The line at byte %d of %s was skipped, because it has more than %d bytes.", pos, path,
+			t.maxLine),
+		Cure: advice.Edit("Raise "+requestSize+" and the topic's max.message.bytes, then append the line again.",
+			requestSize)})
 	t.skipping = true
 	t.skipLine()
 	return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/file/textfile"
 	"github.com/troupeio/troupe/connectors/internal/listing"
+	"github.com/troupeio/troupe/connectors/internal/plaintext"
 )
 
 // Names in the source partition and offset.
@@ -37,9 +38,9 @@ const batchBytes = 1 << 20
 //   - A file that was replaced (renamed away, say by logrotate) is read to its
 //     end, with its last line if that lacks a line end; then the new one is read
 //     from 0. A file that was truncated or written over is read again from 0, after its
-//     last line if that has stood there for a while. Both are warned of.
+//     last line if that has stood there for a while. Unread bytes are reported as a loss.
 //   - A stored position at which no line ends, counted in bytes or in characters,
-//     belongs to another file of that name: the file is read from 0, with a warning.
+//     belongs to another file of that name: the file is read from 0.
 //   - A line that is longer than any that a producer takes fails the task, or is
 //     skipped with errors.tolerance=all. A hole of NUL bytes before a line is skipped.
 //
@@ -64,7 +65,7 @@ type SourceTask struct {
 	// for line ends; cr is the first '\r' of the whole lines, or end.
 	end, scanned, cr int
 	valid            bool   // the whole lines are UTF-8
-	warned           bool   // that some are not
+	garbled          string // the cure for lines that are not; "" until the first one
 	last             []byte // a last line without a line end that nothing is going to finish
 	lastEnd          int64  // its offset
 	sent             bool   // it was sent, and may still get its line end
@@ -149,6 +150,9 @@ func (t *SourceTask) collect(ctx context.Context, out []data.Record) ([]data.Rec
 			if t.path == "" {
 				r.SourceOffset = t.template.SourceOffset // standard input has no positions
 			}
+			if !utf8.Valid(t.last) {
+				t.reportGarbled(t.last, 1)
+			}
 			t.last = nil
 		}
 		if t.end > 0 {
@@ -211,6 +215,10 @@ func (t *SourceTask) changed(change textfile.Change) (bool, error) {
 	if t.skipping {
 		rest = nil
 	}
+	gap := t.gap()
+	if !whole {
+		gap.Dropped = int64(len(rest))
+	}
 	if err := t.tail.Reopen(); err != nil {
 		if errors.Is(err, os.ErrNotExist) {
 			return false, nil // between the renaming and the new file
@@ -218,11 +226,11 @@ func (t *SourceTask) changed(change textfile.Change) (bool, error) {
 		return false, connectors.Errorf("following %s: %w", t.path, err)
 	}
 	t.end, t.scanned, t.skipping, t.hole, t.sent = 0, 0, false, 0, false
-	if change != textfile.Replaced {
-		t.tc.Log().Warn("The file was "+change.String()+"; reading it again from its start",
-			"file", t.path, "position", pos, "unfinished_line_bytes", len(rest))
-	} else {
+	if change == textfile.Replaced {
 		t.tc.Log().Warn("The file was replaced and the old one is read to its end; reading the new one from its start",
+			"file", t.path, "position", pos)
+	} else if !gap.Report(t.tc, change.String()) {
+		t.tc.Log().Warn("The file was "+change.String()+"; reading it again from its start",
 			"file", t.path, "position", pos)
 	}
 	if whole && len(rest) > 0 {
@@ -296,8 +304,25 @@ func (t *SourceTask) locate(ctx context.Context, st os.FileInfo) (int64, error) 
 		}
 		return at, nil
 	}
-	t.tc.Log().Warn(why+"; reading it from its start", "file", t.path, "position", t.start)
+	t.startOver(why, st)
 	return 0, nil
+}
+
+// startOver reports that the stored position belongs to an earlier file. An empty file is no sign of a loss: it stores
+// no position, so each restart after an ordinary rotation finds the old one.
+func (t *SourceTask) startOver(why string, st os.FileInfo) {
+	gap := plaintext.Gap{Path: t.path, Pos: t.start, Unwatched: t.missing.IsZero() && st.Size() > 0}
+	if !gap.Report(t.tc, "truncated or replaced") {
+		t.tc.Log().Warn(why+"; reading it from its start", "file", t.path, "position", t.start)
+	}
+}
+
+// gap returns what is known about the end of a file that has changed. Standard input never changes.
+func (t *SourceTask) gap() plaintext.Gap {
+	if t.text != nil {
+		return t.text.Gap()
+	}
+	return plaintext.GapOf(t.tail.(*textfile.Tail))
 }
 
 // fill reads on and finds out how far the whole lines go. Call it when none are
@@ -329,9 +354,7 @@ func (t *SourceTask) fill() (int, error) {
 	}
 	if t.end = end; end > 0 {
 		t.cr = indexOr(b[:end], '\r')
-		if t.valid = utf8.Valid(b[:end]); !t.valid {
-			t.warnOfEncoding(b[:end])
-		}
+		t.valid = utf8.Valid(b[:end])
 	}
 	return n, nil
 }
@@ -348,7 +371,7 @@ func (t *SourceTask) take(out []data.Record, now int64) []data.Record {
 	b, pos := t.tail.Bytes(), t.tail.Pos()
 	t.template.Timestamp = now
 	counted := t.path != "" // standard input has no positions
-	i, end, cr := 0, t.end, t.cr
+	i, end, cr, garbled := 0, t.end, t.cr, 0
 	for i < end && len(out) < t.batch {
 		var line []byte
 		from := i
@@ -365,8 +388,9 @@ func (t *SourceTask) take(out []data.Record, now int64) []data.Record {
 		if len(line) >= textfile.HoleBytes && line[0] == 0 {
 			line = t.afterHole(line, pos+int64(from))
 		}
-		if !t.valid {
+		if !t.valid && !utf8.Valid(line) {
 			line = textfile.ToUTF8(line)
+			garbled++
 		}
 		out = append(out, t.template)
 		r := &out[len(out)-1]
@@ -377,6 +401,9 @@ func (t *SourceTask) take(out []data.Record, now int64) []data.Record {
 		case counted:
 			r.SourceOffset = data.LongOffset(positionField, pos+int64(i))
 		}
+	}
+	if garbled > 0 {
+		t.reportGarbled(b[:end], garbled)
 	}
 	t.tail.Consume(i)
 	t.end, t.cr, t.scanned = end-i, cr-i, t.scanned-i

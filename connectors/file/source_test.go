@@ -16,6 +16,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/file/faketask"
 	"github.com/troupeio/troupe/internal/charset"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
 
@@ -233,10 +234,10 @@ func TestStoredPosition(t *testing.T) {
 	}{
 		"line start":  {data.OfInt64(6), []string{"beta"}, "", ""},
 		"narrow":      {data.OfInt32(6), []string{"beta"}, "", ""},
-		"inside line": {data.OfInt64(3), []string{"alpha", "beta"}, "No line ends at the stored position", ""},
+		"inside line": {data.OfInt64(3), []string{"alpha", "beta"}, "after byte 3 are missing", ""},
 		"the end":     {data.OfInt64(11), nil, "", ""},
-		"past end":    {data.OfInt64(12), []string{"alpha", "beta"}, "past the end of the file", ""},
-		"far past":    {data.OfInt64(1 << 60), []string{"alpha", "beta"}, "past the end of the file", ""},
+		"past end":    {data.OfInt64(12), []string{"alpha", "beta"}, "was truncated or replaced", ""},
+		"far past":    {data.OfInt64(1 << 60), []string{"alpha", "beta"}, "was truncated or replaced", ""},
 		"null":        {data.Null, []string{"alpha", "beta"}, "", ""},
 		"text":        {data.OfString("6"), nil, "", "Offset position is the incorrect type"},
 	} {
@@ -309,9 +310,7 @@ func TestTruncation(t *testing.T) {
 	if got, want := positions(f.All), []int64{4, 8, 4}; !slices.Equal(got, want) {
 		t.Errorf("positions %v, want %v", got, want)
 	}
-	if n := tc.Logged("The file was truncated"); n != 1 {
-		t.Errorf("warned %d times, want once", n)
-	}
+	wantLoss(t, tc, finding.FileUnread, "truncated at byte 8, and at least 10 bytes")
 }
 
 func TestFilesThatCannotBeRead(t *testing.T) {
@@ -553,8 +552,9 @@ func TestWarnsOfEncoding(t *testing.T) {
 	for name, tc := range map[string]struct{ in, encoding, want string }{
 		"windows-1252":       {text(t, "windows-1252", "Zürich\nKöln\n"), "", "looks like windows-1252, which encoding=windows-1252 reads"},
 		"as PowerShell does": {"\xff\xfe" + text(t, "UTF-16LE", "Zürich\r\nKöln\r\n"), "", "looks like UTF-16LE, which encoding=UTF-16LE reads"},
-		"the wrong one":      {text(t, "windows-1252", "Zürich\nKöln\n"), "US-ASCII", `no text in US-ASCII, and records have � in place of what can't be read; the setting \"encoding\" names another`},
-		"none":               {"Zürich\nKöln\n", "", ""},
+		"the wrong one": {text(t, "windows-1252", "Zürich\nKöln\n"), "US-ASCII",
+			"not valid US-ASCII, and their records have U+FFFD in place of invalid bytes. Set encoding"},
+		"none": {"Zürich\nKöln\n", "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "in.txt")
@@ -567,6 +567,7 @@ func TestWarnsOfEncoding(t *testing.T) {
 			if c.Logged("level=WARN") != min(len(tc.want), 1) || tc.want != "" && c.Logged(tc.want) != 1 {
 				t.Errorf("%q is not logged once", tc.want)
 			}
+			wantLoss(t, c, finding.TextReplaced, tc.want)
 		})
 	}
 }

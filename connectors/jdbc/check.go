@@ -6,8 +6,11 @@ import (
 	"strings"
 
 	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/database"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/commonconfig"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // sourceProblems checks the source's settings against each other.
@@ -63,8 +66,8 @@ func (v vendor) sourceProblems(s *configdef.Values) []*configdef.Error {
 	return out
 }
 
-// hints say which rows a mode can miss, and which settings find nothing.
-func (v vendor) hints(s *configdef.Values, server *database.Server) []string {
+// hints names the table types that find nothing.
+func hints(s *configdef.Values, server *database.Server) []string {
 	var out []string
 	has := server.Kind.TableTypes()
 	for _, t := range s.List(typesKey) {
@@ -72,21 +75,31 @@ func (v vendor) hints(s *configdef.Values, server *database.Server) []string {
 			out = append(out, fmt.Sprintf("%s: the database has no tables of the type %s, but %s", typesKey, t, strings.Join(has, ", ")))
 		}
 	}
-	mode := s.String(modeKey)
-	// The tasks wait for the open transactions of a PostgreSQL table, and warn if they can't see them.
-	held := server.Kind == database.PostgreSQL && !v.hasQuery(s)
-	switch undelayed := (mode == timestamp || mode == timestampIncrementing) && s.Long(delayKey) <= 0; {
-	case mode == incrementing && !held:
-		out = append(out, "mode=incrementing misses a row whose transaction commits after a higher id was read; use "+
-			"mode=timestamp+incrementing with a timestamp.delay.interval.ms above the longest transaction")
-	case undelayed && held:
-		out = append(out, "timestamp.delay.interval.ms is 0: a row can be missed if its timestamp is taken more than "+
-			"a second before its transaction first writes to the table; set it to more than that can take")
-	case undelayed:
-		out = append(out, "timestamp.delay.interval.ms is 0: rows whose transaction commits after a later timestamp "+
-			"was read are missed; set it to more than the longest transaction takes")
-	}
 	return out
+}
+
+// lateRows returns the risk that the mode misses rows whose transaction commits late.
+func (v vendor) lateRows(s *configdef.Values, server *database.Server) []connectors.Finding {
+	mode := s.String(modeKey)
+	// The tasks wait for the open transactions of a PostgreSQL table, and report a risk if they can't see them.
+	held := server.Kind == database.PostgreSQL && !v.hasQuery(s)
+	f := connectors.Finding{Code: finding.RowsAtRisk, Subject: delayKey,
+		Cure: advice.Edit("Set "+delayKey+" to more than the longest transaction takes.", delayKey)}
+	switch undelayed := (mode == timestamp || mode == timestampIncrementing) && s.Long(delayKey) <= 0; {
+	case mode == incrementing && !held && server.Kind != database.SQLite: // SQLite has one writer at a time
+		f.Subject = modeKey
+		f.Message = "mode=incrementing misses a row whose transaction commits after a higher id was read."
+		f.Cure = advice.Edit("Use mode=timestamp+incrementing with a "+delayKey+" above the longest transaction.",
+			modeKey, timestampKey, delayKey)
+	case undelayed && held:
+		f.Message = delayKey + " is 0, so a row can be missed if its timestamp is taken more than a second before " +
+			"its transaction first writes to the table."
+	case undelayed:
+		f.Message = delayKey + " is 0, so a row is missed if its transaction commits after a later timestamp was read."
+	default:
+		return nil
+	}
+	return []connectors.Finding{f}
 }
 
 // severalTasks reports whether the settings let a source spread tables over several tasks.

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // sourceWith returns a source's settings with some changed.
@@ -23,22 +26,17 @@ func TestWarningOfLateRows(t *testing.T) {
 		"a table of PostgreSQL":         {nil, false},
 		"a query":                       {map[string]string{queryKey: "SELECT * FROM o"}, true},
 		"another database":              {map[string]string{urlKey: mysql}, true},
+		"SQLite":                        {map[string]string{urlKey: "jdbc:sqlite:shop.db"}, false},
 		"a timestamp":                   {map[string]string{modeKey: timestamp}, true},
 		"a timestamp, another database": {map[string]string{modeKey: timestampIncrementing, urlKey: mysql}, true},
 		"a delay":                       {map[string]string{modeKey: timestamp, delayKey: "3000"}, false},
 		"bulk":                          {map[string]string{modeKey: bulk, urlKey: mysql}, false},
 	} {
-		s, err := parse(confluent.sourceDef(), sourceWith(test.changes))
-		if err != nil {
-			t.Fatal(err)
-		}
-		server, err := confluent.server(s, false)
-		if err != nil {
-			t.Fatal(err)
-		}
-		hints := confluent.hints(s, server)
-		if slices.ContainsFunc(hints, func(h string) bool { return strings.Contains(h, delayKey) }) != test.warns {
-			t.Errorf("%s: got the hints %q", name, hints)
+		risks := (&SourceConnector{vendor: confluent}).Risks(sourceWith(test.changes))
+		if slices.ContainsFunc(risks, func(f connectors.Finding) bool {
+			return f.Code == finding.RowsAtRisk && strings.Contains(f.Cure.Text, delayKey)
+		}) != test.warns {
+			t.Errorf("%s: got the risks %+v", name, risks)
 		}
 	}
 }

@@ -162,7 +162,7 @@ func sourceTypes() []setting {
 			Width: configdef.WidthShort, DisplayName: "Complex SQL Types",
 			Doc: "Whether to send the columns that are skipped otherwise: PostgreSQL's arrays as arrays, hstore as a map, " +
 				"and types such as citext, inet and interval as strings. It also marks json and jsonb as JSON. " +
-				"Unless it is set, the status names skipped columns."}},
+				"Unless it is false, skipped columns are reported as a loss."}},
 		{Key: configdef.Key{Name: hstoreKey, Type: configdef.String, Default: "map", Importance: configdef.Low,
 			Width: configdef.WidthShort, DisplayName: "Hstore Handling Mode",
 			Validator: enum{"map", "json", "none"}, Recommender: proposal{"map", "json", "none"},

@@ -1,12 +1,14 @@
 package jdbc
 
 import (
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/contract"
 )
 
 var (
 	_, _ contract.OfflineValidator = (*SourceConnector)(nil), (*SinkConnector)(nil)
 	_, _ contract.Warner           = (*SourceConnector)(nil), (*SinkConnector)(nil)
+	_    connectors.RiskAssessor   = (*SourceConnector)(nil)
 )
 
 // ValidateOffline is [SourceConnector.Validate] without the checks that need the database.
@@ -45,7 +47,20 @@ func (c *SourceConnector) Warnings(config map[string]string) []string {
 	if err != nil {
 		return nil
 	}
-	return append(c.hints(s, server), server.Warnings...)
+	return append(hints(s, server), server.Warnings...)
+}
+
+// Risks implements [connectors.RiskAssessor].
+func (c *SourceConnector) Risks(config map[string]string) []connectors.Finding {
+	s, err := parse(c.sourceDef(), config)
+	if err != nil {
+		return nil
+	}
+	server, err := c.vendor.server(s, false)
+	if err != nil {
+		return nil
+	}
+	return c.lateRows(s, server)
 }
 
 // Warnings is [SourceConnector.Warnings] for the sink.

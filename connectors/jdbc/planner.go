@@ -51,7 +51,7 @@ func (c *SourceConnector) Start(_ context.Context, cc connectors.ConnectorContex
 	if s.String(modeKey) == incrementing { // that is the mode's purpose, so it must not fail validate --strict
 		cc.Log().Warn("mode=incrementing finds new rows only: changed rows are not read again")
 	}
-	for _, text := range append(c.hints(s, c.server), c.server.Warnings...) {
+	for _, text := range append(hints(s, c.server), c.server.Warnings...) {
 		cc.Log().Warn(text)
 	}
 	if c.query = c.hasQuery(s); c.query {

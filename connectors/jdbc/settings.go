@@ -112,7 +112,9 @@ func (v vendor) sourceConfig(config map[string]string) (source.Config, error) {
 		TopicPrefix: s.String(prefixKey), Unquoted: v.unquoted(s), Numeric: strings.ToLower(s.String(numericKey)),
 		Incrementing: map[string]string{"": s.String(incrementingKey)}, Timestamps: map[string][]string{"": s.List(timestampKey)},
 		IncrementingInitial: -1, Complex: s.Bool(complexKey), Hstore: strings.ToLower(s.String(hstoreKey)),
-		ReportSkipped: config[complexKey] == "", FixedTopics: fixedTopics(config), OtherTasks: v.severalTasks(s),
+		ReportSkipped: config[complexKey] == "" ||
+			s.Bool(complexKey) && !strings.EqualFold(s.String(hstoreKey), "none"),
+		FixedTopics: fixedTopics(config), OtherTasks: v.severalTasks(s),
 	}
 	if c.Tables, err = server.Kind.ParseNames(config[tablesKey]); err != nil {
 		return c, connectors.ConfigError("%s: %s", tablesKey, err)

@@ -228,6 +228,25 @@ func TestNewKeySchemaStartsAnObject(t *testing.T) {
 	}
 }
 
+func TestDroppedFieldsAreALoss(t *testing.T) {
+	version := func(n int32) *data.SchemaBuilder {
+		return data.NewStructSchema().Name("Order").Version(n).Field("id", data.Int64Schema)
+	}
+	older := version(1).MustBuild()
+	newer := version(2).Field("note", data.PrimitiveSchema(data.String, true)).MustBuild()
+	record := func(s *data.Schema, values ...data.Value) data.Record {
+		return data.Record{ValueSchema: s, Value: data.OfStruct(data.NewStruct(s, values))}
+	}
+	for want, note := range []data.Value{data.Null, data.OfString("n")} {
+		tc := connectortest.NewContext(t)
+		newClass(t, "schema.compatibility=FORWARD", "flush.size=2").write(t, tc,
+			record(older, data.OfInt64(1)), record(newer, data.OfInt64(2), note))
+		if got := tc.Losses(); len(got) != want || want > 0 && !strings.Contains(got[0].Message, "fields note") {
+			t.Errorf("with the note %s the losses are %+v", note, got)
+		}
+	}
+}
+
 func TestMicrosecondsAreLoggedOnce(t *testing.T) {
 	c := newClass(t, "partitioner.class="+partitioners+"DailyPartitioner", "timezone=UTC", "locale=en",
 		"timestamp.extractor=RecordField", "timestamp.field=id")
@@ -291,7 +310,7 @@ func TestSettings(t *testing.T) {
 	const timed = "partitioner.class=" + partitioners + "TimeBasedPartitioner partition.duration.ms=1 timezone=UTC "
 	const router = "transforms=r transforms.r.type=org.apache.kafka.connect.transforms."
 	const provider = "s3.credentials.provider.class"
-	// The results are "ok", or "jar", "error" or "warning" with a setting.
+	// The results are "ok", or "jar", "error", "risk" or "warning" with a setting.
 	for settings, want := range map[string]string{
 		"flush.size=9":                        "warning troupe.rotate.age.ms",
 		"flush.size=9 troupe.rotate.age.ms=1": "ok",
@@ -313,10 +332,10 @@ func TestSettings(t *testing.T) {
 		provider + "=com.example.Own":                                               "jar " + provider,
 
 		router + "RegexRouter topics=a":                                              "ok",
-		router + "RegexRouter topics=a,b":                                            "warning transforms.r",
-		router + "RegexRouter topics.regex=a.*":                                      "warning transforms.r",
+		router + "RegexRouter topics=a,b":                                            "risk transforms.r",
+		router + "RegexRouter topics.regex=a.*":                                      "risk transforms.r",
 		router + "TimestampRouter topics=a,b":                                        "ok",
-		router + "TimestampRouter topics=a,b transforms.r.topic.format=${timestamp}": "warning transforms.r",
+		router + "TimestampRouter topics=a,b transforms.r.topic.format=${timestamp}": "risk transforms.r",
 
 		"avro.codec=bzip2":                  "jar avro.codec",
 		"parquet.codec=lz4":                 "jar parquet.codec",
@@ -339,7 +358,7 @@ func TestSettings(t *testing.T) {
 
 		"aiven file.name.template={{topic}}-{{partition}}":                              "error file.name.template",
 		"aiven file.name.template={{key}} file.max.records=2":                           "error file.max.records",
-		"aiven file.name.template={{topic}}-{{partition}}{{start_offset}}":              "warning file.name.template",
+		"aiven file.name.template={{topic}}-{{partition}}{{start_offset}}":              "risk file.name.template",
 		"aiven file.name.template={{topic}}-{{partition}}{{start_offset:padding=true}}": "ok",
 	} {
 		c, got := newClass(t, strings.Fields(settings)...), "ok"
@@ -352,6 +371,9 @@ func TestSettings(t *testing.T) {
 		}).Warnings(c.config)
 		if len(warnings) > 0 {
 			got = "warning " + strings.Fields(warnings[0])[0]
+		}
+		if risks := c.NewConnector().(connectors.RiskAssessor).Risks(c.config); len(risks) > 0 {
+			got = "risk " + risks[0].Subject
 		}
 		for _, v := range c.Def().Validate(configdef.Nullable(c.config)) {
 			if warnings = append(warnings, v.Errors...); len(v.Errors) > 0 {

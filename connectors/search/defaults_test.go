@@ -1,11 +1,13 @@
 package search
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors/search/internal/settings"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/testrig/searchtest"
 )
 
@@ -28,7 +30,7 @@ func TestEveryClassObeysBulkSize(t *testing.T) {
 	}
 }
 
-func TestDateFieldIsLoggedOnce(t *testing.T) {
+func TestDateFieldIsALoss(t *testing.T) {
 	r := start(t, aiven4, searchtest.NewProxy(t, "").URL, "schema.ignore=false")
 	s := data.NewStructSchema().Field("day", data.OptionalDateSchema).MustBuild()
 	for _, topic := range []string{"a", "b"} {
@@ -37,7 +39,8 @@ func TestDateFieldIsLoggedOnce(t *testing.T) {
 		record.Value = data.OfStruct(data.NewStruct(s, []data.Value{data.Null}))
 		must(t, r.deliver(record))
 	}
-	if n := r.Logged("TimestampConverter"); n != 1 {
-		t.Errorf("%d warnings, want 1", n)
+	if got := r.Losses(); len(got) != 2 || got[0].Code != finding.DateAsDays || len(r.Risks()) != 2 ||
+		!strings.Contains(got[0].Cure.Text, "TimestampConverter") {
+		t.Errorf("got the losses %+v, want one for each topic", got)
 	}
 }

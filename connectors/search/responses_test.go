@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/connectors/connectortest"
 	"github.com/troupeio/troupe/connectors/search/internal/settings"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/testrig/searchtest"
 )
 
@@ -47,6 +48,7 @@ func TestRefusals(t *testing.T) {
 		fault    searchtest.Fault
 		bulks    string
 		reported int
+		dropped  int
 		failure  string // a part of the task's error
 		kind     connectors.Class
 		cause    advice.Cause
@@ -75,7 +77,9 @@ func TestRefusals(t *testing.T) {
 		"too large": {settings: tolerant, fault: refuseRequestWithB(413, "x"), bulks: "a,b,c a b,c b c", reported: 1},
 		"one item breaks the request": {settings: tolerant, bulks: "a,b,c a b,c b c", reported: 1,
 			fault: refuseRequestWithB(400, "action_request_validation_exception")},
-		"conflict": {fault: refuse(0, 409, conflict), settings: tolerant, bulks: "a,b,c"},
+		"conflict": {fault: refuse(0, 409, conflict), settings: tolerant, bulks: "a,b,c", dropped: 1},
+		"malformed is ignored": {class: aiven4, fault: refuse(0, 400, "mapper_parsing_exception"),
+			settings: "behavior.on.malformed.documents=ignore", bulks: "a,b,c", dropped: 1},
 		"conflict fails Aiven's": {class: aiven4, fault: refuse(0, 409, conflict), settings: tolerant,
 			failure: "recreated", kind: connectors.Poison, cause: advice.BadRecord},
 		"conflict reported": {class: aiven4, fault: refuse(0, 409, conflict), bulks: "a,b,c", reported: 1,
@@ -98,6 +102,10 @@ func TestRefusals(t *testing.T) {
 			}
 			if got := bulks(p); c.bulks != "" && got != c.bulks || len(r.Errant()) != c.reported {
 				t.Errorf("sent %q and reported %d records, want %q and %d", got, len(r.Errant()), c.bulks, c.reported)
+			}
+			if got := r.Losses(); len(got) != c.dropped ||
+				c.dropped > 0 && (got[0].Code != finding.DocumentsDropped || got[0].Offsets.First != 1) {
+				t.Errorf("got the losses %+v, want %d", got, c.dropped)
 			}
 		})
 	}

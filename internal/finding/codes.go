@@ -18,10 +18,24 @@ const (
 )
 
 // The codes of the file connectors.
-const ()
+const (
+	FileUnread   = "file_unread"
+	RowsSkipped  = "rows_skipped"
+	PartialRow   = "partial_row"
+	TextReplaced = "text_replaced"
+)
 
 // The codes of the JDBC connectors.
-const ()
+const (
+	PositionBeyondEnd = "position_beyond_end"
+	RowsBelowPosition = "rows_below_position"
+	RowsAtRisk        = "rows_at_risk"
+	ColumnsSkipped    = "columns_skipped"
+	ValueChanged      = "value_changed"
+	UpsertKeyMismatch = "upsert_key_mismatch"
+	RecordsRepeated   = "records_repeated"
+	RepeatsPossible   = "repeats_possible"
+)
 
 // The codes of change data capture.
 const (
@@ -42,4 +56,13 @@ const (
 )
 
 // The codes of the S3, search and HTTP connectors.
-const ()
+const (
+	FieldsDropped    = "fields_dropped"
+	ObjectReplaced   = "object_replaced"
+	NamesCollide     = "names_collide"
+	RestoreSkipped   = "restore_skipped"
+	ObjectsIgnored   = "objects_ignored"
+	TombstoneOrder   = "tombstone_order"
+	DocumentsDropped = "documents_dropped"
+	DateAsDays       = "date_as_days"
+)

@@ -11,8 +11,8 @@ import (
 	"github.com/troupeio/troupe/connectors/connectortest"
 )
 
-// Context is a connector's and a task's context at once, without their optional methods. The zero value is not
-// usable; begin with [New].
+// Context is a connector's and a task's context at once, with no optional methods but those for findings. The zero
+// value is not usable; begin with [New].
 type Context struct {
 	inner *connectortest.Context
 
@@ -67,6 +67,24 @@ func (c *Context) Raised() []error { return c.inner.Raised() }
 
 // Errant returns the records that were reported.
 func (c *Context) Errant() []data.Record { return c.inner.Errant() }
+
+// ReportLoss implements [connectors.LossRecorder].
+func (c *Context) ReportLoss(f connectors.Finding) { c.inner.ReportLoss(f) }
+
+// AwaitLosses implements [connectors.LossRecorder].
+func (c *Context) AwaitLosses(ctx context.Context) error { return c.inner.AwaitLosses(ctx) }
+
+// Losses implements [connectors.LossRecorder].
+func (c *Context) Losses() []connectors.Finding { return c.inner.Losses() }
+
+// ResolveLoss implements [connectors.LossRecorder].
+func (c *Context) ResolveLoss(code, subject string) { c.inner.ResolveLoss(code, subject) }
+
+// SetRisks serves [connectors.SetRisks].
+func (c *Context) SetRisks(check string, risks []connectors.Finding) { c.inner.SetRisks(check, risks) }
+
+// Risks returns the current risks.
+func (c *Context) Risks() []connectors.Finding { return c.inner.Risks() }
 
 // Sink returns the context as a sink task's.
 func (c *Context) Sink() connectors.SinkTaskContext { return sink{c.inner.Sink(), c} }

@@ -3,6 +3,7 @@ package faketask
 import (
 	"context"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -46,7 +47,9 @@ func (f *Follower) Take(n int, show func(*data.Record) string) []string {
 			f.t.Fatal(err)
 		}
 		for i := range recs {
-			out = append(out, show(&recs[i]))
+			if !recs[i].OffsetOnly {
+				out = append(out, show(&recs[i]))
+			}
 		}
 		f.All = append(f.All, recs...)
 		if time.Now().After(deadline) {
@@ -56,14 +59,16 @@ func (f *Follower) Take(n int, show func(*data.Record) string) []string {
 	return out
 }
 
-// None polls for a moment that must bring nothing.
+// None polls for a moment that must bring nothing but offsets.
 func (f *Follower) None() {
 	f.t.Helper()
 	ctx, cancel := context.WithTimeout(f.t.Context(), 250*time.Millisecond)
 	defer cancel()
-	if recs, err := f.Task.Poll(ctx); err != nil || len(recs) > 0 {
+	recs, err := f.Task.Poll(ctx)
+	if err != nil || slices.ContainsFunc(recs, func(r data.Record) bool { return !r.OffsetOnly }) {
 		f.t.Fatalf("got %v, %v; want nothing", recs, err)
 	}
+	f.All = append(f.All, recs...)
 }
 
 // Append writes text to the end of a file, which it makes if there is none.

@@ -61,6 +61,8 @@ type Tail struct {
 	head    span      // the first bytes, once the position is behind them
 	settled time.Time // when the file was last changed, if a later change has another time
 	grown   time.Time // when something was last read
+	size    int64     // of the file, when it was last seen to continue after what was read; else 0
+	checked time.Time // when the file was last seen to have what was read
 	leaving bool      // another file was seen under the name; see Change
 	over    bool      // the last read met the end
 }
@@ -124,6 +126,7 @@ func Resume(path string, pos int64, mark string) (t *Tail, other bool, err error
 			return nil, false, fmt.Errorf("opening %s at %d: %w", path, pos, unwrapPath(err))
 		}
 	}
+	t.size, t.checked = t.info.Size(), time.Now()
 	return t, other, nil
 }
 
@@ -207,12 +210,24 @@ func (t *Tail) Fill() (int, error) {
 		}
 		t.w += n
 		t.grown, t.leaving = time.Now(), false
+		t.size, t.checked = 0, t.grown
+		if t.kind == regular && !t.AtEnd() {
+			if st, err := t.f.Stat(); err == nil {
+				t.size = st.Size()
+			}
+		}
 		return n, nil
 	}
 	if err == nil || errors.Is(err, io.EOF) || errors.Is(err, os.ErrDeadlineExceeded) {
 		return 0, nil
 	}
 	return 0, connectors.Errorf("reading %s at %d: %w", t.path, t.end(), unwrapPath(err))
+}
+
+// Backlog returns the number of bytes that the file was last seen to have after what was read. recent reports whether
+// that check is younger than [RestFor]. After a truncation they show what was lost.
+func (t *Tail) Backlog() (n int64, recent bool) {
+	return max(0, t.size-t.end()), time.Since(t.checked) < RestFor
 }
 
 // end is the position up to which the file was read.
@@ -278,6 +293,7 @@ func (t *Tail) Change() Change {
 		case st.Size() >= t.end() && t.has(t.f, t.w):
 			t.settle(st)
 		case st.Size() >= t.pos && t.has(t.f, t.r) && t.standAt(t.pos) == nil:
+			t.size = 0
 			return Undone
 		case st.Size() < t.end():
 			return Truncated
@@ -285,6 +301,7 @@ func (t *Tail) Change() Change {
 			return Overwritten
 		}
 	}
+	t.checked = time.Now()
 	st, err := os.Stat(t.path)
 	if err != nil || os.SameFile(st, t.info) || !st.Mode().IsRegular() {
 		t.leaving = false // gone for a moment, or for good: what is open goes on
@@ -318,6 +335,7 @@ func (t *Tail) Quiet() bool {
 		}
 		t.settle(st)
 	}
+	t.size, t.checked = 0, time.Now()
 	return true
 }
 

@@ -226,6 +226,11 @@ func (f *File) Put(ctx context.Context, records []data.Record) (wrote bool, err 
 			}
 		}
 	}
+	if f.Once.IsOn() {
+		if err := connectors.AwaitLosses(ctx, f.tc); err != nil {
+			return false, err
+		}
+	}
 	err = f.Once.Append(buf, records, f.out.Append)
 	wrote = err == nil && len(buf) > 0
 	if cap(buf) > keepBuffer {

@@ -9,9 +9,11 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/plaintext"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/charset"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // FirstLine says that of a row over several lines only the first is at fault, such as one
@@ -82,15 +84,35 @@ func (r *reader) bad(row []byte, cause error) (int, error) {
 			"Correct the row in the file, or the setting that describes its format, then restart the task."))
 	}
 	r.skipped++
+	pos := r.file.Pos()
+	if r.pending.Count++; r.pending.Offsets == nil {
+		r.pending.Offsets = &connectors.OffsetRange{First: pos}
+	}
+	r.pending.Offsets.Last, r.unstored = max(pos, r.pending.Offsets.Last), true
 	if now := time.Now(); now.Sub(r.told) >= time.Second { // a file of the wrong format must not flood the log
 		r.told = now
-		r.log.Warn("Skipping a row", "file", r.path, "skipped", r.skipped, "err", r.rowError(cause))
+		// The reason can quote the row, so the finding lacks it.
+		r.log.Info("Skipping a row", "file", r.path, "skipped", r.skipped, "err", r.rowError(cause))
 	}
 	var first firstLine
 	if i := bytes.IndexByte(row, '\n'); i >= 0 && errors.As(cause, &first) {
 		return i + 1, nil
 	}
 	return len(row), nil
+}
+
+// reportSkipped reports the rows that were skipped since its last call.
+func (r *reader) reportSkipped() {
+	if r.pending.Count == 0 {
+		return
+	}
+	f := r.pending
+	r.pending = connectors.Finding{}
+	f.Code, f.Subject = finding.RowsSkipped, r.path
+	f.Message = fmt.Sprintf("Malformed rows of %s were skipped because of %s=%s.", r.path, onErrorKey, onErrorSkip)
+	f.Cure = advice.Edit("The log gives the reason: correct the rows and append them again, or correct the format's "+
+		"settings. With "+onErrorKey+"=fail, the task stops at such a row.", onErrorKey)
+	connectors.ReportLoss(r.tc, f)
 }
 
 // rowError names the row that is read next.

@@ -11,6 +11,8 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/file/textfile"
 	"github.com/troupeio/troupe/connectors/internal/plaintext"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // piecesRestFor is textfile.RestFor for a file whose writer was seen to leave half rows
@@ -62,9 +64,18 @@ func (r *reader) lastRow() (rec *data.Record, err error) {
 		return nil, nil
 	}
 	r.takeEnd()
-	rec.SourceOffset = data.LongOffset(positionField, r.file.Pos()).
-		With(data.NewStringMap(checksumsField, data.OfString(r.file.Mark()), rowField, data.OfInt64(now.pos)))
+	rec.SourceOffset = r.offset()
 	return rec, nil
+}
+
+// offset returns the offset of the current position.
+func (r *reader) offset() data.SourceOffset {
+	pos, mark := r.file.Pos(), data.OfString(r.file.Mark())
+	if r.unended == 0 {
+		return data.LongOffset(positionField, pos).With(data.NewStringMap(checksumsField, mark))
+	}
+	return data.LongOffset(positionField, pos).
+		With(data.NewStringMap(checksumsField, mark, rowField, data.OfInt64(pos-int64(r.unended))))
 }
 
 // takeEnd consumes the last row, which has no line end.
@@ -146,7 +157,11 @@ func (r *reader) goOn() (bool, error) {
 				return false, connectors.Errorf("reading the last row of %s again: %w", r.path, err)
 			}
 			r.pieces = true
-			r.log.Warn("The last row had no line end when it was read, and goes on; it comes again, whole", "file", r.path, "position", r.file.Pos())
+			connectors.ReportLoss(r.tc, connectors.Finding{Code: finding.PartialRow, Subject: r.path,
+				Message: fmt.Sprintf("The row at byte %d of %s was taken before its writer had finished it, so the "+
+					"topic can have its beginning as an additional record.", r.file.Pos(), r.path),
+				Cure: advice.Outside("Remove that record from the destination. Let the writer append whole rows, or " +
+					"move finished files into place.")})
 		}
 		r.unended = 0
 	}
@@ -176,7 +191,14 @@ func (r *reader) atEnd(out []data.Record) ([]data.Record, error) {
 		return out, connectors.Errorf("following %s: %w", r.path, err)
 	}
 	if change != textfile.Replaced {
-		r.log.Warn("The file was "+change.String()+"; reading it again from its start", "file", r.path, "position", r.file.Pos(), "unfinished_row_bytes", r.file.Unread())
+		gap := r.file.Gap()
+		if r.unended == 0 && !r.skipping && r.rows.Ready() {
+			gap.Dropped = int64(r.file.Unread())
+		}
+		if !gap.Report(r.tc, change.String()) {
+			r.log.Warn("The file was "+change.String()+"; reading it again from its start", "file", r.path,
+				"position", r.file.Pos())
+		}
 	} else {
 		r.log.Warn("The file was replaced and the old one is read to its end; reading the new one from its start", "file", r.path, "position", r.file.Pos())
 		if r.file.Unread() > 0 && r.unended == 0 && !r.skipping && r.rows.Ready() {
@@ -189,7 +211,7 @@ func (r *reader) atEnd(out []data.Record) ([]data.Record, error) {
 		}
 	}
 	_ = r.file.Close()
-	r.file, r.former, r.rows = next, r.rows, r.newRows()
+	r.file, r.former, r.rows, r.unstored = next, r.rows, r.newRows(), false
 	r.skipping, r.resumed, r.unended, r.judged, r.hole, r.pieces, r.ended, r.waits = false, false, 0, tail{}, 0, false, false, ""
 	return out, err
 }

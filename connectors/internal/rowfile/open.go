@@ -73,10 +73,11 @@ func (r *reader) open() (bool, error) {
 	if err == nil {
 		var other bool
 		if r.file, other, err = plaintext.Open(r.path, r.pos, r.mark, r.opts); other {
-			r.log.Warn(otherFile(st.Size() < r.pos)+"; reading it from its start", "file", r.path, "position", r.pos)
+			r.startOver(st.Size())
 			r.rows, r.skipping, r.unended = r.newRows(), false, 0
 		}
 	}
+	r.unwatched = false
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		if r.rested == nil && !r.missing { // files that were read are often removed
@@ -93,6 +94,15 @@ func (r *reader) open() (bool, error) {
 	}
 	r.rested, r.missing, r.waits, r.resumed = nil, false, "", r.file.Pos() > 0
 	return true, nil
+}
+
+// startOver reports that the position belongs to an earlier file. An empty file is no sign of a loss: it stores no
+// position, so each restart after an ordinary rotation finds the old one.
+func (r *reader) startOver(size int64) {
+	gap := plaintext.Gap{Path: r.path, Pos: r.pos, Mark: r.mark, Unwatched: r.unwatched && size > 0}
+	if !gap.Report(r.tc, "truncated or replaced") {
+		r.log.Warn(otherFile(size < r.pos)+"; reading it from its start", "file", r.path, "position", r.pos)
+	}
 }
 
 func otherFile(short bool) string {

@@ -21,6 +21,7 @@ const batchBytes = 1 << 20
 // reader follows one file.
 type reader struct {
 	path string
+	tc   connectors.SourceTaskContext
 	log  *slog.Logger
 	opts plaintext.Options
 	max  int           // row.max.bytes
@@ -53,8 +54,13 @@ type reader struct {
 	resumed  bool  // the file was opened behind its start
 	skipping bool  // to the next line end, after a row that was too long
 
-	skipped int64
-	told    time.Time // of skipped rows
+	// unwatched reports whether the file can have changed while no task ran. The first attempt to open it clears it.
+	unwatched bool
+
+	skipped  int64
+	pending  connectors.Finding // the skipped rows that are not reported yet
+	unstored bool               // rows were skipped after the last record, so no offset has passed them
+	told     time.Time          // of skipped rows
 }
 
 // tail is what is unread at the end of a file.
@@ -66,6 +72,7 @@ type tail struct {
 
 // collect appends rows to out until there are most, or no more just now.
 func (r *reader) collect(ctx context.Context, out []data.Record, most int) ([]data.Record, error) {
+	defer r.reportSkipped()
 	r.taken, r.ended = 0, false
 	if r.file == nil {
 		if ok, err := r.open(); !ok {
@@ -89,10 +96,15 @@ func (r *reader) collect(ctx context.Context, out []data.Record, most int) ([]da
 		}
 	}
 	if last != nil {
+		r.unstored = false
 		return append(out, *last), nil
 	}
 	if !ended || err != nil {
 		return out, err
+	}
+	if r.unstored && !r.skipping { // otherwise each restart would skip and report these rows again
+		r.unstored = false
+		return append(out, data.NewOffsetRecord(r.template.SourcePartition, r.offset())), nil
 	}
 	return r.atEnd(out)
 }
@@ -168,7 +180,7 @@ func (r *reader) row(out []data.Record, row []byte) (_ []data.Record, n int, err
 	if !ok {
 		return out[:i], len(row), nil
 	}
-	out[i].SourceOffset = data.LongOffset(positionField, r.file.After(len(row)))
+	out[i].SourceOffset, r.unstored = data.LongOffset(positionField, r.file.After(len(row))), false
 	return out, len(row), nil
 }
 

@@ -62,7 +62,7 @@ func Def(pattern string, format ...configdef.Key) *configdef.Def {
 		Doc: "The maximum number of rows that one poll returns."}).
 		Define(configdef.Key{Name: onErrorKey, Type: configdef.String, Default: onErrorFail, Importance: configdef.Medium,
 			Validator: configdef.OneOf(onErrorFail, onErrorSkip),
-			Doc:       "What to do with a malformed row: fail the task, or skip the row with a warning in the log."}).
+			Doc:       "What to do with a malformed row: fail the task, or skip the row and report a loss."}).
 		Define(configdef.Key{Name: maxRowKey, Type: configdef.Int, Default: 16 << 20, Importance: configdef.Low, Validator: configdef.AtLeast(1),
 			Doc: "The size in bytes at which an unterminated row, such as one with an unclosed quote, counts " +
 				"as malformed."}).

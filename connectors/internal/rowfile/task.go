@@ -41,7 +41,7 @@ type Task struct {
 func (t *Task) Follow(ctx context.Context, tc connectors.SourceTaskContext, config map[string]string, v *configdef.Values, rows func() Rows) error {
 	t.tc, t.batch, t.topic = tc, v.Int(batchKey), v.String(TopicKey)
 	_, says := tc.(connectors.Waiter)
-	t.template = reader{from: FileKey, log: tc.Log(), logs: !says,
+	t.template = reader{from: FileKey, tc: tc, log: tc.Log(), logs: !says,
 		opts: plaintext.Options{Encoding: v.String(encodingKey)}, newRows: rows,
 		max: v.Int(maxRowKey), skip: v.String(onErrorKey) == onErrorSkip}
 	if q, ok := rows().(Quoted); ok {
@@ -50,6 +50,9 @@ func (t *Task) Follow(ctx context.Context, tc connectors.SourceTaskContext, conf
 	if v.String(FileKey) == "" {
 		t.template.from = DirKey
 	}
+	// A file that is found later, or whose arrival has restarted the task, succeeds one that was read to its end.
+	t.template.unwatched = config[filesKey] == ""
+	defer func() { t.template.unwatched = false }()
 	paths := []string{v.String(FileKey)}
 	if list := config[filesKey]; list != "" {
 		if err := json.Unmarshal([]byte(list), &paths); err != nil {

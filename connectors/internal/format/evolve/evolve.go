@@ -3,8 +3,6 @@
 package evolve
 
 import (
-	"log/slog"
-
 	"github.com/troupeio/troupe/codec/data"
 )
 
@@ -35,7 +33,6 @@ const cachedSchemas = 100
 // Checker compares schemas and caches the results. It is not safe for concurrent use.
 type Checker struct {
 	mode  Mode
-	log   *slog.Logger
 	pairs *data.SchemaCache[*data.SchemaCache[*verdict]] // by the file's schema, then by the record's
 }
 
@@ -44,12 +41,12 @@ type verdict struct {
 	rotates bool
 	err     error
 	plan    *projection // nil if the schemas are equal
-	dropped []string    // the fields that the projection drops, until they are logged
+	dropped []string    // the fields that the projection drops
 }
 
-// New returns a checker, which logs the fields that a projection drops.
-func New(m Mode, log *slog.Logger) *Checker {
-	return &Checker{mode: m, log: log, pairs: data.NewSchemaCache[*data.SchemaCache[*verdict]](cachedSchemas)}
+// New returns a checker.
+func New(m Mode) *Checker {
+	return &Checker{mode: m, pairs: data.NewSchemaCache[*data.SchemaCache[*verdict]](cachedSchemas)}
 }
 
 // Rotates reports whether a record needs a new file when the open file has the schema current. Either schema may be
@@ -73,14 +70,17 @@ func (c *Checker) Project(record *data.Schema, value data.Value, current *data.S
 		return data.Null, v.err
 	case v.rotates:
 		return data.Null, data.Errorf("the record's schema %s does not fit the open file's schema %s", record, current)
-	case v.dropped != nil:
-		from, _ := record.Version()
-		to, _ := current.Version()
-		c.log.Warn("Fields are not written, because schema.compatibility projects records onto a schema without them",
-			"fields", v.dropped, "schema", record.Name(), "version", from, "written_version", to)
-		v.dropped = nil
 	}
 	return v.plan.apply(value)
+}
+
+// Dropped returns the names of the fields that [Checker.Project] drops, or nil if all of them are null in value.
+// Call it only after Project has succeeded.
+func (c *Checker) Dropped(record *data.Schema, value data.Value, current *data.Schema) []string {
+	if v := c.verdict(record, current); v.dropped != nil && v.plan.loses(value) {
+		return v.dropped
+	}
+	return nil
 }
 
 func (c *Checker) verdict(record, current *data.Schema) *verdict {

@@ -1,8 +1,7 @@
 package evolve
 
 import (
-	"log/slog"
-	"strings"
+	"slices"
 	"testing"
 
 	"github.com/troupeio/troupe/codec/data"
@@ -71,11 +70,11 @@ func TestRotates(t *testing.T) {
 		"other type in an array":   {Backward, field(1, array(data.StringSchema)), field(2, array(nine)), true},
 		"decimal of another scale": {Backward, field(1, decimal(1)), field(2, decimal(2)), true},
 	} {
-		if got, err := New(c.mode, nil).Rotates(c.record, c.current); err != nil || got != c.want {
+		if got, err := New(c.mode).Rotates(c.record, c.current); err != nil || got != c.want {
 			t.Errorf("%s: got %v, %v", name, got, err)
 		}
 	}
-	if _, err := New(Backward, nil).Rotates(field(0, data.Int32Schema), v2); err == nil {
+	if _, err := New(Backward).Rotates(field(0, data.Int32Schema), v2); err == nil {
 		t.Error("a schema without a version is compared")
 	}
 }
@@ -100,28 +99,30 @@ func TestProject(t *testing.T) {
 		{of(narrow, data.OfInt8(-1), data.OfFloat32(0.5), data.Null),
 			of(wide, data.OfFloat64(-1), data.OfFloat64(0.5), data.OfInt32(9))},
 	} {
-		got, err := New(Backward, nil).Project(c[0].Struct().Schema(), c[0], c[1].Struct().Schema())
+		got, err := New(Backward).Project(c[0].Struct().Schema(), c[0], c[1].Struct().Schema())
 		if err != nil || !got.Equal(c[1]) {
 			t.Errorf("%s became %s, %v; want %s", c[0], got, err, c[1])
 		}
 	}
 	for _, bad := range []data.Value{data.OfString("text"), of(v1, data.OfString("text")), of(order(1))} {
-		if got, err := New(Backward, nil).Project(v1, bad, v3); err == nil {
+		if got, err := New(Backward).Project(v1, bad, v3); err == nil {
 			t.Errorf("%s became %s", bad, got)
 		}
 	}
 }
 
-func TestDroppedFieldsAreLoggedOnce(t *testing.T) {
-	var log strings.Builder
-	c := New(Forward, slog.New(slog.NewTextHandler(&log, nil)))
+func TestDroppedFields(t *testing.T) {
+	c := New(Forward)
 	for range 3 {
 		got, err := c.Project(v2, of(v2, data.OfInt32(2), data.OfString("n")), v1)
 		if err != nil || !got.Equal(of(v1, data.OfInt32(2))) {
 			t.Fatalf("got %s, %v", got, err)
 		}
 	}
-	if strings.Count(log.String(), "fields=[note]") != 1 {
-		t.Errorf("the log has %q", log.String())
+	if got := c.Dropped(v2, of(v2, data.OfInt32(2), data.OfString("n")), v1); !slices.Equal(got, []string{"note"}) {
+		t.Errorf("got the dropped fields %q", got)
+	}
+	if got := c.Dropped(v2, of(v2, data.OfInt32(2), data.Null), v1); got != nil {
+		t.Errorf("a null counts as dropped: %q", got)
 	}
 }

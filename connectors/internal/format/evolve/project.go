@@ -110,6 +110,32 @@ func hasPrefix(key string, prefixes []string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
+// loses reports whether apply drops a field of v that is not null.
+func (p *projection) loses(v data.Value) bool {
+	if p == nil || v.IsNull() {
+		return false
+	}
+	switch p.to.Type() {
+	case data.Struct:
+		values := v.Struct().Values()
+		for _, source := range p.from.Fields() {
+			target, value := p.to.Field(source.Name), values[source.Index]
+			if target == nil && !value.IsNull() || target != nil && p.fields[target.Index].plan.loses(value) {
+				return true
+			}
+		}
+	case data.Array:
+		return slices.ContainsFunc(v.Elems(), p.elem.loses)
+	case data.Map:
+		for _, e := range v.Map().Entries() {
+			if p.key.loses(e.Key) || p.elem.loses(e.Value) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 func (p *projection) apply(v data.Value) (data.Value, error) {
 	switch {
 	case p == nil:

@@ -10,6 +10,8 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine"
 	"github.com/troupeio/troupe/connectors/internal/objects/sink"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // quarterHour divides the hours and days of every time zone. It is in milliseconds.
@@ -72,6 +74,18 @@ func (d Dialect) check(v *configdef.Values) (errs []*configdef.Error) {
 	return errs
 }
 
+// Risks returns the risks of the layout's settings.
+func (d Dialect) Risks(v *configdef.Values) []connectors.Finding {
+	if t, _ := d.nameTemplate(v); t.prefixed || !t.ambiguous() {
+		return nil
+	}
+	const setting = "file.name.template"
+	return []connectors.Finding{{Code: finding.NamesCollide, Subject: setting,
+		Message: setting + " has no separator between two variables, so objects of different partitions or keys can " +
+			"get one name and overwrite each other.",
+		Cure: advice.Edit("Put a character such as - between the variables.", setting)}}
+}
+
 // Warnings returns the warnings about the layout's settings.
 func (d Dialect) Warnings(v *configdef.Values) (out []string) {
 	prefix := d.prefixSetting(v)
@@ -81,10 +95,6 @@ func (d Dialect) Warnings(v *configdef.Values) (out []string) {
 	}
 	if v.String(prefix) != "" && v.String("file.name.template") != "" {
 		out = append(out, "file.name.template has no effect, because "+prefix+" is set")
-	}
-	if t, _ := d.nameTemplate(v); !t.prefixed && t.ambiguous() {
-		out = append(out, "file.name.template has no separator between two variables, so objects of different "+
-			"partitions or keys can get one name and overwrite each other")
 	}
 	for _, name := range []string{"file.name.prefix", "file.prefix.template"} {
 		if v.String(name) != "" {

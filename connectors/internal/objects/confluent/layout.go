@@ -30,6 +30,7 @@ type layout struct {
 	tombstoneDirectory string
 	skippedTombstone   error // nil if skipped tombstones are not reported
 
+	tc      connectors.SinkTaskContext
 	schemas *evolve.Checker
 	forms   [len(parts)]*form // nil for a part that is not stored
 	headers headerList
@@ -48,7 +49,7 @@ func (d Dialect) newLayout(v *configdef.Values, tc connectors.SinkTaskContext) *
 		cutAtNewDirectory:  v.Bool("rotate.file.on.partition.change"),
 		tombstones:         strings.ToLower(v.String("behavior.on.null.values")),
 		tombstoneDirectory: v.String("tombstone.encoded.partition"),
-		schemas:            evolve.New(mode, tc.Log()), headers: newHeaderList(),
+		schemas:            evolve.New(mode), tc: tc, headers: newHeaderList(),
 	}
 	if dir := v.String("topics.dir"); dir != "" {
 		l.root = dir + l.directoryDelimiter

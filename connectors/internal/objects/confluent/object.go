@@ -1,10 +1,16 @@
 package confluent
 
 import (
+	"fmt"
+	"strings"
+
 	"github.com/troupeio/troupe/codec"
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine"
 	"github.com/troupeio/troupe/connectors/internal/objects/sink"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // object is the open values, keys and headers of one directory. It implements [engine.Object].
@@ -13,6 +19,7 @@ type object struct {
 	group            string
 	topic, directory string // the parts of group
 	tombstones       bool
+	lacksFields      bool // dropped fields were reported
 
 	// remembered is the schema of the directory's first record, even if that was a bad record. It decides the cuts.
 	remembered *data.Schema
@@ -75,6 +82,7 @@ func (o *object) Encode(r *data.Record, rows *engine.Rows) (err error) {
 			if v, err = t.schemas.Project(r.ValueSchema, v, o.schema); err != nil {
 				return err
 			}
+			o.reportDropped(r)
 		}
 		if rows[engine.Values], err = w.append(rows[engine.Values], o.schema, v); err != nil {
 			return parts[engine.Values].unsuited(err)
@@ -172,4 +180,20 @@ func (l *headerList) of(headers data.Headers) (data.Value, error) {
 		fields[0], fields[1] = data.OfString(h.Key), text
 	}
 	return data.OfArray(l.items[:headers.Len()]), nil
+}
+
+// reportDropped reports a loss for the object's first record whose projection drops a value.
+func (o *object) reportDropped(r *data.Record) {
+	if o.lacksFields {
+		return
+	}
+	fields := o.rotation.schemas.Dropped(r.ValueSchema, r.Value, o.schema)
+	if o.lacksFields = fields != nil; !o.lacksFields {
+		return
+	}
+	connectors.ReportLoss(o.rotation.tc, connectors.Finding{Code: finding.FieldsDropped, Subject: r.OriginalTopic,
+		Message: fmt.Sprintf("The objects of %s lack values of the fields %s, because schema.compatibility projects "+
+			"records onto a schema without them.", r.OriginalTopic, strings.Join(fields, ", ")),
+		Cure: advice.Set("Set schema.compatibility=NONE, which starts a new object at each change of the schema.",
+			"schema.compatibility", "NONE")})
 }

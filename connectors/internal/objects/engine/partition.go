@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine/plan"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // rowlessAge is how long a rotation stays open that has seen only bad records. It holds back the committed offset.
@@ -44,8 +45,8 @@ func (p *partition) start(offset int64) {
 	}
 	decoded, err := plan.Decode(stored.Data, stored.Offset)
 	if err != nil {
-		t.log.Warn("the plan at the committed offset is ignored; records from that offset on may be stored twice",
-			"partition", p.tp.String(), "offset", stored.Offset, "err", err)
+		t.log.Info("the plan at the committed offset is ignored", "partition", p.tp.String(), "err", err)
+		p.reportRepeats(stored.Offset, stored.Offset, "the plan of an unfinished upload cannot be read")
 		t.uploader.resume(p.queue, offset)
 		return
 	}
@@ -55,8 +56,7 @@ func (p *partition) start(offset int64) {
 	t.rebuilding = append(t.rebuilding, p)
 	t.uploader.inherit(p.queue, stored, end)
 	if p.rebuild.changed {
-		t.log.Warn("settings that decide object names changed during an upload; these offsets may be stored twice",
-			"partition", p.tp.String(), "from", stored.Offset, "to", end-1)
+		p.reportRepeats(stored.Offset, end-1, "settings that decide object names changed during an upload")
 	} else {
 		t.log.Info("writing the objects of an unfinished upload again",
 			"partition", p.tp.String(), "from", stored.Offset, "to", end-1)
@@ -231,9 +231,17 @@ func (p *partition) name(o *object, offset int64) {
 		return
 	}
 	b.warned = true
-	p.task.log.Warn("a record belongs to another object than before the restart, so these offsets may be stored "+
-		"twice; a transform has changed or depends on the clock, or records were deleted",
-		"partition", p.tp.String(), "from", offset, "to", b.end()-1)
+	p.reportRepeats(offset, b.end()-1, "a record belongs to another object than before the restart: a transform has "+
+		"changed or depends on the clock, or records were deleted")
+}
+
+// reportRepeats reports that an unfinished upload is not rebuilt under the same names.
+func (p *partition) reportRepeats(first, last int64, cause string) {
+	connectors.ReportLoss(p.task.tc, connectors.Finding{Code: finding.RecordsRepeated, Subject: p.tp.String(),
+		Count: last - first + 1, Offsets: &connectors.OffsetRange{First: first, Last: last},
+		Message: fmt.Sprintf("Records of %s from offset %d on may be stored twice, because %s.", p.tp, first, cause),
+		Cure: advice.Outside("Compare the partition's objects from that offset on, and delete the older of two that " +
+			"have the same records.")})
 }
 
 // schedule sets the time at which the open rotation is cut if no record does that before.

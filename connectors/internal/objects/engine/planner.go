@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
 	"math"
 	"slices"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine/plan"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/retry"
 	"github.com/troupeio/troupe/internal/seldom"
 )
@@ -113,8 +113,11 @@ func (u *uploader) newBatch(q *queue) *batch {
 	var n int
 	if b.plan.Data, n = p.Encode(q.safe, u.planLimit); n == 0 {
 		n = 1
-		seldom.Log(u.tc.Log(), slog.LevelWarn, "the broker's offset.metadata.max.bytes is too small for the plan of "+
-			"an upload; after a crash, records may be stored twice")
+		const limit = "offset.metadata.max.bytes"
+		connectors.SetRisks(u.tc, "plans", []connectors.Finding{{Code: finding.RepeatsPossible, Subject: limit,
+			Message: "The brokers' " + limit + " is too small for the plan of an upload, so a crash can store " +
+				"records twice.",
+			Cure: advice.Restart("Raise it to its default of 4096, then restart the connector.")}})
 	}
 	b.unplanned = slices.Clone(q.waiting[:n])
 	b.end, b.since = b.unplanned[n-1].plan.End, b.unplanned[0].since

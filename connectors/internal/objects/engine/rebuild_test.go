@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine/plan"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // interrupt makes a task upload a rotation by age, and replaces the task before it commits the end offset.
@@ -71,11 +72,25 @@ func TestRebuildAfterDeletions(t *testing.T) {
 	}
 }
 
+func TestRebuildThatCannotKeepTheCompleteObject(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.interrupt("g0a g0a", nil)
+		r.store.failHeads(errors.New("access denied"))
+		r.put("- g0a")
+		r.put("")
+		r.wantObjects("a/0+0[1]")
+		r.wantLog("kind=loss code=" + finding.ObjectReplaced)
+	})
+}
+
 func TestRebuildWarnsOfDuplicates(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.interrupt("g0a g0a", func() { r.options.Identity = "other" })
 		r.put("g0a g0a")
-		r.wantLog("may be stored twice\" partition=t-0 from=0 to=1")
+		r.wantLog("t-0 from offset 0 on may be stored twice")
+		if got := r.tc.Losses(); len(got) != 1 || got[0].Code != finding.RecordsRepeated || got[0].Offsets.Last != 1 {
+			t.Errorf("got the losses %+v", got)
+		}
 		r.wantObjects("a/0+0[0 1]") // the names happen to be the same
 	})
 	withRig(t, func(r *rig) {
@@ -124,6 +139,7 @@ func TestUnreadablePlanIsIgnored(t *testing.T) {
 		r.start()
 		r.put("g0a")
 		r.wantLog("is ignored")
+		r.wantLog("code=" + finding.RecordsRepeated)
 		r.wantCommit(6)
 	})
 }
@@ -181,6 +197,7 @@ func TestPlanThatWouldNotFit(t *testing.T) {
 			r.start()
 			r.put("g0a")
 			r.wantLog("offset.metadata.max.bytes")
+			r.wantLog("kind=risk code=" + finding.RepeatsPossible)
 			r.put("g0a")
 			r.wantWaiting()
 			r.wantCommit(2)

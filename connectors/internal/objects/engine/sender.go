@@ -3,12 +3,15 @@ package engine
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine/spool"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/retry"
 	"github.com/troupeio/troupe/internal/seldom"
 )
@@ -36,7 +39,7 @@ func (s *sender) send(ctx context.Context, o *object) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.partial {
-		if stored, err := s.exists(ctx, o.name()); stored || err != nil {
+		if stored, err := s.exists(ctx, o); stored || err != nil {
 			return err
 		}
 	}
@@ -61,12 +64,19 @@ func (s *sender) send(ctx context.Context, o *object) error {
 	return nil
 }
 
-// exists reports whether the store has an object. A role that may only write gets false.
-func (s *sender) exists(ctx context.Context, name string) (bool, error) {
-	_, err := s.modified(ctx, name)
+// exists reports whether the store has an object whose first records Kafka has deleted. A role that may only write
+// gets false, and a loss is reported.
+func (s *sender) exists(ctx context.Context, o *object) (bool, error) {
+	_, err := s.modified(ctx, o.name())
 	if err != nil && ctx.Err() == nil && !errors.Is(err, ErrNotFound) {
-		s.tc.Log().Warn("Kafka has deleted the first records of an unfinished upload; if the object exists, it is "+
-			"replaced by one without them", "object", name, "err", err)
+		// The object's name can contain a record's key, so the finding lacks it.
+		s.tc.Log().Info("an object cannot be looked up", "object", o.name(), "err", err)
+		tp := o.batch.queue.tp.String()
+		connectors.ReportLoss(s.tc, connectors.Finding{Code: finding.ObjectReplaced, Subject: tp,
+			Message: fmt.Sprintf("Kafka deleted the first records of an unfinished upload of %s, and the object that "+
+				"starts at offset %d was written without them, over any complete copy.", tp, o.first),
+			Cure: advice.Outside("Restore the object's earlier version, if the bucket has one. Allow the connector " +
+				"to read objects, so that it keeps a complete copy.")})
 	}
 	return err == nil, ctx.Err()
 }

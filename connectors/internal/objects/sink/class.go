@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // checkTimeout limits the check of the bucket, so that an outage does not hold up a validation or a start.
@@ -48,6 +49,8 @@ type Class struct {
 	Options func(v *configdef.Values, tc connectors.SinkTaskContext) engine.Options
 	// Warnings returns messages that each start with the name of a setting.
 	Warnings func(v *configdef.Values) []string
+	// Risks returns the risks of the class's own settings. It may be nil.
+	Risks func(v *configdef.Values) []connectors.Finding
 }
 
 // Plugin returns the class as a plugin that yields to an installed jar.
@@ -84,6 +87,12 @@ type connector struct {
 	class *Class
 }
 
+var (
+	_ contract.OfflineValidator = (*connector)(nil)
+	_ contract.Warner           = (*connector)(nil)
+	_ connectors.RiskAssessor   = (*connector)(nil)
+)
+
 // Start implements [connectors.Connector]. Only a missing bucket fails it: the tasks may run on nodes with other
 // routes and credentials, and they report their own problems.
 func (c *connector) Start(ctx context.Context, cc connectors.ConnectorContext, config map[string]string) error {
@@ -96,7 +105,7 @@ func (c *connector) Start(ctx context.Context, cc connectors.ConnectorContext, c
 	} else if err != nil {
 		cc.Log().Warn("The bucket could not be checked: " + err.Error())
 	}
-	for _, warning := range append(c.class.Warnings(v), routerWarnings(config)...) {
+	for _, warning := range c.class.Warnings(v) {
 		cc.Log().Warn(warning)
 	}
 	return nil
@@ -122,7 +131,16 @@ func (c *connector) Warnings(config map[string]string) []string {
 	if err != nil {
 		return nil
 	}
-	return append(c.class.Warnings(v), routerWarnings(config)...)
+	return c.class.Warnings(v)
+}
+
+// Risks implements [connectors.RiskAssessor].
+func (c *connector) Risks(config map[string]string) []connectors.Finding {
+	risks := routerRisks(config)
+	if v, err := c.Def().Parse(config); err == nil && c.class.Risks != nil {
+		risks = append(risks, c.class.Risks(v)...)
+	}
+	return risks
 }
 
 // Identity returns a text that changes when one of the named settings does.

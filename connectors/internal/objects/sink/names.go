@@ -7,7 +7,9 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/commonconfig"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 const (
@@ -60,9 +62,9 @@ func LongestSuffix(tc connectors.SinkTaskContext) string {
 	return ""
 }
 
-// routerWarnings warns of a transform that can give several topics one name. A task fails when it sees two such topics,
-// but it sees only its own partitions.
-func routerWarnings(config map[string]string) []string {
+// routerRisks finds a transform that can give several topics one name. A task fails when it sees two such topics, but
+// it sees only its own partitions.
+func routerRisks(config map[string]string) []connectors.Finding {
 	common := commonconfig.Parse(config)
 	if len(common.Topics) < 2 && common.TopicsRegex == "" {
 		return nil
@@ -73,8 +75,11 @@ func routerWarnings(config map[string]string) []string {
 		keepsNames := strings.HasSuffix(class, "TimestampRouter") &&
 			strings.Contains(cmp.Or(config[prefix+".topic.format"], "${topic}"), "${topic}")
 		if strings.HasSuffix(class, "Router") && !keepsNames {
-			return []string{prefix + " renames topics; if two topics get one name, their objects can overwrite " +
-				"each other without an error"}
+			return []connectors.Finding{{Code: finding.NamesCollide, Subject: prefix,
+				Message: prefix + " renames topics; if two topics get one name, their objects can overwrite each " +
+					"other without an error.",
+				Cure: advice.Edit("Make sure that "+prefix+" gives each topic its own name, or use a connector with "+
+					"its own directory for each topic.", prefix+".type")}}
 		}
 	}
 	return nil

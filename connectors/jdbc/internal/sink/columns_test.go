@@ -10,6 +10,8 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	jsonconverter "github.com/troupeio/troupe/codec/json"
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // scratch is an empty database, with helpers to write to its table t and to read it back.
@@ -17,7 +19,8 @@ type scratch struct {
 	*database
 	kind     string
 	settings map[string]string
-	log      bytes.Buffer // of the last put
+	log      bytes.Buffer         // of the last put
+	losses   []connectors.Finding // the same
 }
 
 // eachScratch runs f on an empty database of each kind; without kinds, of all four.
@@ -71,6 +74,7 @@ func (s *scratch) put(t *testing.T, settings string, records ...data.Record) err
 	w.log = slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	task := start(t, w, class, all)
 	err := task.Put(t.Context(), numbered(records...))
+	s.losses = w.Losses()
 	if err := task.Stop(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -161,7 +165,7 @@ const (
 )
 
 // valueCase is one value for one column. The outcome is the stored text; after "!", part of an error that also
-// names the record and the column; or after "~", the stored text with a warning that names the column.
+// names the record and the column; or after "~", the stored text with a loss that names the column.
 type valueCase struct {
 	on       string // the first letters of the databases: p for PostgreSQL, m for MySQL and MariaDB, s for SQLite
 	column   string // STAMP stands for a timestamp with microseconds; empty for auto.create
@@ -204,8 +208,9 @@ func runValueCases(t *testing.T, cases []valueCase) {
 				if got := s.text(t); got != want {
 					t.Errorf("stored %s, want %s", got, want)
 				}
-				if strings.Contains(s.log.String(), "column=c") != warns {
-					t.Errorf("want a warning: %t; the log has %q", warns, s.log.String())
+				if warns != (len(s.losses) == 1 && s.losses[0].Code == finding.ValueChanged &&
+					strings.HasSuffix(s.losses[0].Subject, "t.c")) || !warns && s.log.Len()+len(s.losses) > 0 {
+					t.Errorf("want a loss: %t; got %+v and the log %q", warns, s.losses, s.log.String())
 				}
 			})
 		}

@@ -18,10 +18,9 @@ import (
 // whoever has these locks knows that nothing of another transaction is still to come. That
 // settles a COMMIT whose answer was lost, too.
 type kept struct {
-	table  *offsetTable
-	owner  string
-	warned bool // about a table without transactions
-	parts  map[connectors.TopicPartition]*keptPartition
+	table *offsetTable
+	owner string
+	parts map[connectors.TopicPartition]*keptPartition
 }
 
 type keptPartition struct {
@@ -89,6 +88,9 @@ func (t *Task) KeepOffsets(ctx context.Context, offsets map[connectors.TopicPart
 	}
 	if len(ahead) == 0 {
 		return nil
+	}
+	if err := connectors.AwaitLosses(ctx, t.tc); err != nil {
+		return err
 	}
 	err := t.advance(ctx, ahead)
 	if err == nil {

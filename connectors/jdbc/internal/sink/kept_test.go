@@ -348,3 +348,28 @@ func TestKeptOffsetsNoticeASilentLoss(t *testing.T) {
 		same(t, "rows", rowsOf(t, d, "t"), []string{"1 a", "2 b", "3 c"})
 	})
 }
+
+// unstoredLosses is a worker that cannot store losses.
+type unstoredLosses struct{ connectors.LossRecorder }
+
+func (unstoredLosses) AwaitLosses(context.Context) error {
+	return connectors.Retriable(errors.New("the status topic is unreachable"))
+}
+
+func TestKeptOffsetsWaitForLosses(t *testing.T) {
+	eachScratch(t, func(t *testing.T, s *scratch) {
+		s.table(t, "id int, v varchar(9)")
+		w := newWorker(t)
+		stored := w.LossRecorder
+		w.LossRecorder = unstoredLosses{stored}
+		settings := with(s.settings, "name", "c", "offsets.table", "kept")
+		task := take(t, w, settings, -1)
+		if err := task.Put(t.Context(), numbered(row(1, "a"))); !connectors.IsRetriable(err) {
+			t.Fatalf("got %v", err)
+		}
+		same(t, "rows", rowsOf(t, s.database, "t"), nil)
+		w.LossRecorder = stored
+		must(t, task, numbered(row(1, "a"))...)
+		same(t, "rows", rowsOf(t, s.database, "t"), []string{"1 a"})
+	}, "sqlite")
+}

@@ -49,7 +49,7 @@ func TestPaddedKey(t *testing.T) {
 }
 
 func TestUpsertWarnsOfOtherIndexes(t *testing.T) {
-	const repeats, replaces = `adds another row|column=id`, `also replaces|column=v`
+	const repeats, replaces = `adds another row|t (id)|kind=risk`, `also replaces|t (v)|kind=risk`
 	eachScratch(t, func(t *testing.T, s *scratch) {
 		for _, c := range [][2]string{
 			{"id integer PRIMARY KEY, v int", ""},

@@ -1,7 +1,6 @@
 package sink
 
 import (
-	"context"
 	"slices"
 
 	"github.com/troupeio/troupe/connectors"
@@ -37,10 +36,10 @@ func newNullWatch(tc connectors.SinkTaskContext, c *Config) *nullWatch {
 }
 
 // reportNulls reports the nulls that the current Put replaces.
-func (t *Task) reportNulls(ctx context.Context) error {
+func (t *Task) reportNulls() {
 	w := t.nulls
 	if w == nil {
-		return nil
+		return
 	}
 	for i := range t.records {
 		r := &t.records[i]
@@ -49,8 +48,4 @@ func (t *Task) reportNulls(ctx context.Context) error {
 		}
 	}
 	w.values.Report()
-	if t.kept == nil {
-		return nil
-	}
-	return connectors.AwaitLosses(ctx, t.tc) // the transaction stores the offsets
 }

@@ -1,6 +1,7 @@
 package sink_test
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -22,9 +23,11 @@ func TestReplacedNullIsALoss(t *testing.T) {
 		{confluent, "fields.whitelist", "id", data.Null, "1", ""},
 		{confluent, "max.retries", "0", data.OfInt32(2), "1 2", ""},
 	} {
-		s, d := server(t, "sqlite")
+		path := filepath.Join(t.TempDir(), "db")
+		d := openSQLite(t, path)
 		tc := connectortest.NewContext(t)
-		task := startIn(t, tc.Sink(), c.class, to(s, "auto.create", "true", c.setting, c.value))
+		task := startIn(t, tc.Sink(), c.class, map[string]string{
+			"connection.url": "jdbc:sqlite:" + path, "topics": "t", "auto.create": "true", c.setting: c.value})
 		if err := task.Put(t.Context(), []data.Record{rec(schema, data.OfInt32(1), c.n)}); err != nil {
 			t.Fatal(err)
 		}

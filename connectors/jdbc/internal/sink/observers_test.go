@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
@@ -258,12 +259,16 @@ func TestWithoutTransactions(t *testing.T) {
 
 		d.do(t, "DELETE FROM t")
 		settings = with(settings, "max.retries", "1", "name", "c", "offsets.table", "kept")
-		first := take(t, newWorker(t), settings, -1)
+		w := newWorker(t)
+		first := take(t, w, settings, -1)
 		for _, retriable := range []bool{true, false} {
 			if err := first.Put(t.Context(), batch()); err == nil || connectors.IsRetriable(err) != retriable {
 				t.Fatalf("got %v", err)
 			}
 			same(t, "rows after a failure", rowsOf(t, d, "t"), []string{"1 a", "2 b"})
+		}
+		if got := w.risks.List(); len(got) != 1 || got[0].Code != finding.RepeatsPossible || len(w.Losses()) > 0 {
+			t.Errorf("got the risks %+v and the losses %+v", got, w.Losses())
 		}
 		d.do(t, "ALTER TABLE t MODIFY v VARCHAR(9)")
 		must(t, take(t, newWorker(t), settings, 2), batch()...)

@@ -185,7 +185,7 @@ func (t *Task) statement(d *target, p plan) (statement, error) {
 		return nil, err
 	}
 	if !p.remove {
-		t.checkUpsert(d.table, l)
+		t.findings.checkUpsert(&t.c, d.table, l)
 	}
 	if len(d.plans) >= layoutsKept {
 		clear(d.plans)

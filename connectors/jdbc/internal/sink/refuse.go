@@ -335,7 +335,8 @@ func (s *search) replay(ctx context.Context) error {
 	return err
 }
 
-// report hands what was set aside to the reporter, in the order of each partition.
+// report hands what was set aside to the reporter, in the order of each partition, and reports changed values. If the
+// commit stores offsets, it waits until both are stored.
 func (t *Task) report(ctx context.Context) error {
 	slices.SortStableFunc(t.errant, func(a, b refusedRow) int {
 		return cmp.Compare(a.record.OriginalOffset, b.record.OriginalOffset)
@@ -345,11 +346,13 @@ func (t *Task) report(ctx context.Context) error {
 			return err
 		}
 	}
-	if t.kept == nil || len(t.errant) == 0 {
+	if t.findings.reportChanges(); t.kept == nil {
 		return nil
 	}
-	if f, ok := t.tc.ErrantRecords().(connectors.ErrantFlusher); ok {
-		return f.Flush(ctx)
+	if f, ok := t.tc.ErrantRecords().(connectors.ErrantFlusher); ok && len(t.errant) > 0 {
+		if err := f.Flush(ctx); err != nil {
+			return err
+		}
 	}
-	return nil
+	return connectors.AwaitLosses(ctx, t.tc)
 }

@@ -32,15 +32,13 @@ func (c *Config) limitScale(col *column) {
 
 // watchRounding handles values that lose digits to the type of their column. It refuses a number that would lose
 // its whole fraction, and a decimal or a time key that does not fit a column which the sink may have created. For
-// any other value it logs one warning, and the row is written: the column's type is the user's choice.
+// any other value it reports a loss, and the row is written: the column's type is the user's choice.
 func (t *Task) watchRounding(col *column, created bool, table database.Name, tc *tableColumn) {
-	changes, message := t.c.rounds(col), roundedMessage
+	changes, loss := t.c.rounds(col), roundedValue
 	var refuse error
 	switch to := col.to; {
 	case changes == nil:
-		changes = t.c.shiftsDate(col)
-		message = "a date is written as the previous day, because db.timezone is west of UTC; " +
-			"date.timezone=UTC in Confluent's class prevents that"
+		changes, loss = t.c.shiftsDate(col), shiftedDate
 	case col.time() != data.NotLogical:
 		if created && col.key && col.stamp {
 			refuse = errors.New("the time would be rounded, so two keys could become one; " +
@@ -61,23 +59,21 @@ func (t *Task) watchRounding(col *column, created bool, table database.Name, tc 
 		})
 		return
 	}
-	watch := t.warnOfChange(changes, message, table, tc)
+	watch := t.findings.watch(changes, loss(table, tc))
 	col.then(func(v data.Value) (data.Value, error) {
 		watch(v)
 		return v, nil
 	})
 }
 
-const roundedMessage = "a value is rounded to fit the type of its column"
-
-// watchLongNumbers logs one warning if a schemaless number loses digits when the sink converts it to a float.
+// watchLongNumbers reports a loss if a schemaless number loses digits when the sink converts it to a float.
 func (t *Task) watchLongNumbers(col *column, table database.Name, tc *tableColumn) {
 	if col.to.class != floatClass && !col.to.realAffinity {
 		return
 	}
-	watch := t.warnOfChange(func(v data.Value) bool {
+	watch := t.findings.watch(func(v data.Value) bool {
 		return (v.Kind() == data.KindDecimal || v.Kind() == data.KindString) && roundsToFloat(v, false)
-	}, roundedMessage, table, tc)
+	}, roundedValue(table, tc))
 	convert := col.convert
 	col.convert = func(v data.Value) (data.Value, error) {
 		converted, err := convert(v)
@@ -85,19 +81,6 @@ func (t *Task) watchLongNumbers(col *column, table database.Name, tc *tableColum
 			watch(v)
 		}
 		return converted, err
-	}
-}
-
-// warnOfChange returns a function that logs a message for the first value of a column that changes.
-func (t *Task) warnOfChange(changes func(data.Value) bool, message string, table database.Name,
-	tc *tableColumn) func(data.Value) {
-	w := warning{message, table, tc.name, tc.typ}
-	warned := t.warned[w]
-	return func(v data.Value) {
-		if !warned && changes(v) {
-			warned = true
-			t.warnOnce(w)
-		}
 	}
 }
 

@@ -15,7 +15,9 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/connectortest"
 	"github.com/troupeio/troupe/connectors/jdbc"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
 )
 
@@ -124,7 +126,11 @@ type worker struct {
 	log      *slog.Logger
 	timeout  time.Duration
 	reporter connectors.ErrantRecordReporter
+	connectors.LossRecorder
+	risks finding.Risks
 }
+
+func (w *worker) SetRisks(check string, risks []connectors.Finding) { w.risks.Set(w.log, check, risks) }
 
 func (w *worker) Log() *slog.Logger                              { return w.log }
 func (w *worker) Timeout(d time.Duration)                        { w.timeout = d }
@@ -138,7 +144,8 @@ func (w logWriter) Write(b []byte) (int, error) {
 }
 
 func newWorker(t testing.TB) *worker {
-	return &worker{t: t, log: slog.New(slog.NewTextHandler(logWriter{t}, &slog.HandlerOptions{Level: slog.LevelDebug}))}
+	log := slog.New(slog.NewTextHandler(logWriter{t}, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	return &worker{t: t, log: log, LossRecorder: connectortest.NewContext(t)}
 }
 
 // queue is a dead letter queue.

@@ -53,9 +53,9 @@ func (t *Task) autocommits() bool {
 }
 
 // keepSettled stores in offsets.table how far a failed Put has come, so that the next task does not write it again.
-func (t *Task) keepSettled(ctx context.Context) {
+func (t *Task) keepSettled(ctx context.Context) error {
 	if t.kept == nil || len(t.settled) == 0 {
-		return
+		return nil
 	}
 	next := make(map[connectors.TopicPartition]int64)
 	ended := make(map[connectors.TopicPartition]bool)
@@ -66,8 +66,5 @@ func (t *Task) keepSettled(ctx context.Context) {
 			next[tp] = r.OriginalOffset + 1
 		}
 	}
-	if err := t.KeepOffsets(ctx, next); err != nil {
-		t.log.Warn("the offsets of rows in a table without transactions were not stored; a restart writes them again",
-			"err", err)
-	}
+	return t.KeepOffsets(ctx, next)
 }

@@ -38,9 +38,9 @@ type Task struct {
 	settled settled
 	parents parentWaits
 
-	shapes shapes
-	nulls  *nullWatch // nil if nulls are written as they are
-	warned map[warning]bool
+	shapes   shapes
+	nulls    *nullWatch // nil if nulls are written as they are
+	findings findings
 
 	defined bool // the present transaction changed a table
 	retries int  // left of max.retries
@@ -53,7 +53,8 @@ type Task struct {
 // away does not keep the task from starting.
 func Start(_ context.Context, tc connectors.SinkTaskContext, c Config) (*Task, error) {
 	t := &Task{c: c, tc: tc, log: tc.Log(), retries: c.Retries, looked: time.Now(), nulls: newNullWatch(tc, &c),
-		topics: make(map[string]*target), targets: make(map[database.Name]*target)}
+		topics: make(map[string]*target), targets: make(map[database.Name]*target),
+		findings: findings{tc: tc, repeating: make(map[database.Name]bool)}}
 	var err error
 	if t.session, err = newSession(&t.c); err == nil && c.OffsetTable != "" && !connectors.Replaying(tc) { // the offsets of dead letters are those of long ago
 		t.kept, err = newKept(&t.c, t.session)
@@ -97,9 +98,7 @@ func (t *Task) Put(ctx context.Context, records []data.Record) error {
 		t.looked = time.Now()
 	}
 	defer func() { t.records = nil; t.release() }()
-	if err := t.reportNulls(ctx); err != nil {
-		return err
-	}
+	t.reportNulls()
 	begun := time.Now()
 	for i := 0; ; i++ {
 		err := t.write(ctx)
@@ -136,11 +135,15 @@ func (t *Task) Put(ctx context.Context, records []data.Record) error {
 // the same, max.retries times: somebody may mend the table, or another connector write
 // the row that a foreign key asks for.
 func (t *Task) final(ctx context.Context, err error) error {
-	t.keepSettled(ctx)
+	unkept := t.keepSettled(ctx)
 	if t.retries > 0 && fromDatabase(err) {
 		t.retries--
 		t.tc.Timeout(t.c.RetryBackoff)
 		return connectors.Retriable(adviseRefusedRow(err))
+	}
+	if unkept != nil && !connectors.IsRetriable(err) {
+		t.log.Info("storing the offsets of a failed batch", "err", unkept)
+		t.findings.reportUnkept(t.c.OffsetTable)
 	}
 	t.retries = t.c.Retries
 	return err
@@ -224,10 +227,8 @@ func (t *Task) open(ctx context.Context) error {
 	if err := t.prepare(ctx); err != nil {
 		return err
 	}
-	if t.kept != nil && !t.kept.warned && t.anyTable(func(t *table) bool { return t.nonTransactional }) {
-		t.kept.warned = true
-		t.log.Warn("a table has an engine without transactions, so offsets.table cannot prevent repeated rows " +
-			"after a crash; use InnoDB")
+	if t.kept != nil {
+		t.findings.checkEngines(t.writers)
 	}
 	return t.hold(ctx, !early)
 }

@@ -68,6 +68,6 @@ type Config struct {
 
 	Complex bool   // sql.complex.types.enable
 	Hstore  string // hstore.handling.mode; empty means map
-	// ReportSkipped reports whether the status names skipped columns: the user has not decided about them.
+	// ReportSkipped reports whether skipped columns are a loss: the user has not asked to omit them.
 	ReportSkipped bool
 }

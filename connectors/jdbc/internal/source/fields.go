@@ -8,6 +8,8 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // errReshaped is returned by [rows.read] when the row needs another schema. The result has that schema now, and
@@ -78,24 +80,28 @@ func newLayout[C resultColumn](r *reader, columns []C) (*layout[C], error) {
 		repeats[c.name]++
 	}
 	if text := strings.Join(skipped, ", "); text != r.skipped {
-		if r.skipped = text; text != "" {
-			r.log.Warn("Columns are skipped", "reason", r.skippedNotice())
+		if r.skipped = text; text != "" && !r.c.ReportSkipped {
+			r.log.Info("Columns are skipped because of their types", "of", r.what, "columns", text)
 		}
 	}
 	l := &layout[C]{reader: r, all: columns}
 	return l, l.build()
 }
 
-// skippedNotice names the columns that the records lack, or is empty.
-func (r *reader) skippedNotice() string {
-	if r.skipped == "" {
-		return ""
+// reportSkipped reports that n records lack the skipped columns, if there are any.
+func (r *reader) reportSkipped(n int) {
+	if r.skipped == "" || !r.c.ReportSkipped {
+		return
 	}
-	cure := "set sql.complex.types.enable to true to send them, or to false to accept this"
+	const setting = "sql.complex.types.enable"
+	cure := advice.Set("Set "+setting+" to true to send them in later records, or to false to accept this.",
+		setting, "true")
 	if r.c.Complex {
-		cure = "convert them to text in a query or a view"
+		cure = advice.Outside("Convert them to text in a query or a view.")
 	}
-	return fmt.Sprintf("the records of %s lack the columns %s because of their types; %s", r.what, r.skipped, cure)
+	connectors.ReportLoss(r.tc, connectors.Finding{Code: finding.ColumnsSkipped, Subject: r.subject(), Count: int64(n),
+		Message: fmt.Sprintf("The records of %s lack the columns %s because of their types.", r.subject(), r.skipped),
+		Cure:    cure})
 }
 
 // build applies the reader's history to the columns, and creates the schema.

@@ -274,21 +274,22 @@ func TestColumnsWithOneName(t *testing.T) {
 	}
 }
 
-func TestStatusNamesSkippedColumns(t *testing.T) {
+func TestSkippedColumnsAreALoss(t *testing.T) {
 	t.Parallel()
 	for _, report := range []bool{true, false} {
 		url, user := urlOf(t, "postgresql")
 		c := base(t, url, user)
 		c.Query, c.ReportSkipped = "SELECT 1 AS id, '::1'::inet AS address", report
-		task, err := begin(t, faketask.New(), c)
+		tc := faketask.New()
+		task, err := begin(t, tc, c)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if recs, err := readOnce(t, task); err != nil || len(recs) != 1 {
 			t.Fatal(len(recs), err)
 		}
-		if got := task.readers[0].reported; strings.Contains(got, "address (inet)") != report {
-			t.Errorf("with ReportSkipped=%t the status is %q", report, got)
+		if got := fmt.Sprint(tc.Losses()); strings.Contains(got, "address (inet)") != report {
+			t.Errorf("with ReportSkipped=%t the losses are %s", report, got)
 		}
 	}
 }

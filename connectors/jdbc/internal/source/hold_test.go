@@ -242,6 +242,9 @@ func TestWritersThatCannotBeSeen(t *testing.T) {
 				db.run("INSERT INTO o VALUES (1), (2)")
 			}
 			r.expect("o", 1, 2)
+			if got := r.Risks(); len(got) != min(1, len(test.warning)) {
+				t.Errorf("got the risks %+v", got)
+			}
 			if test.warning != "" && (r.Logged(test.warning) == 0 || r.Logged("timestamp.delay.interval.ms") != 1) {
 				t.Errorf("the log has no single warning of %s and the delay", test.warning)
 			}

@@ -115,7 +115,8 @@ func TestLimitLosesNoRow(t *testing.T) {
 				c := table
 				c.Mode, c.QuerySuffix, c.Incrementing = Incrementing, "LIMIT 5", map[string]string{"": "day"}
 				r := startTask(t, c)
-				if r.expect("o", upTo(20)...); r.Logged("Use a unique column") != 1 {
+				if r.expect("o", upTo(20)...); r.Logged("Use a unique column") != 1 ||
+					!strings.Contains(fmt.Sprint(r.Risks()), "day of o") {
 					t.Error("the log does not name the duplicates once")
 				}
 			})

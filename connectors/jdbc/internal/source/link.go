@@ -18,8 +18,9 @@ type link interface {
 	compile(ctx context.Context, sql string, args []any) ([]string, error)
 	// query runs a statement. The result is read under the same context.
 	query(ctx context.Context, of *reader, sql string, args []any) (rows, error)
-	// exists reports whether a query in JDBC's syntax has a row. It only serves hints, so an error counts as none.
-	exists(ctx context.Context, c *clock, query string, args []any) bool
+	// scalar returns the only value of a query in JDBC's syntax, in a form that can be an argument; nil for NULL. ok is
+	// false after an error.
+	scalar(ctx context.Context, c *clock, query string, args []any) (v any, ok bool)
 	// use runs f, which reads rows, when the connection is free for that.
 	use(f func() error) error
 	// lost reports whether the connection can't be used any more.

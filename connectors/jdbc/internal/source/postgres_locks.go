@@ -9,6 +9,10 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // writtenRelations finds the relations that a writer of the table $1 can lock first: the table, its partitions
@@ -54,7 +58,7 @@ type lockView struct {
 	startsAtOne bool // the incrementing column's sequence yields no lower id
 }
 
-// inspect warns if locks do not show all writers of r's table.
+// inspect reports a risk if locks do not show all writers of r's table.
 func (v *lockView) inspect(ctx context.Context, p *postgres, r *reader) error {
 	found, err := p.collect(ctx,
 		postgresRequest{sql: inspectRelations, args: []any{r.table, r.selection.id}, catalog: true})
@@ -70,14 +74,15 @@ func (v *lockView) inspect(ctx context.Context, p *postgres, r *reader) error {
 	v.startsAtOne = is(4)
 	switch {
 	case replica:
-		r.warnOfLateRows("the server is a replica, which does not show the primary's open transactions")
+		r.riskLateRows("the server is a replica, which does not show the primary's open transactions")
 	case foreign:
-		r.warnOfLateRows("it reads a foreign table, whose open transactions are on another server")
-	case r.selection.mode != Incrementing:
+		r.riskLateRows("it reads a foreign table, whose open transactions are on another server")
+	case r.selection.mode != Incrementing, sequence && !cached:
+		r.setRisks(locksCheck)
 	case cached:
-		r.warnOfLateRows("its sequence has a CACHE above 1, so sessions use ids out of order")
-	case !sequence:
-		r.warnOfLateRows("no sequence fills its incrementing column, so ids can be assigned before any lock shows it")
+		r.riskLateRows("its sequence has a CACHE above 1, so sessions use ids out of order")
+	default:
+		r.riskLateRows("no sequence fills its incrementing column, so ids can be assigned before any lock shows it")
 	}
 	return nil
 }
@@ -90,7 +95,7 @@ func (v *lockView) writers(ctx context.Context, r *reader) ([]writer, error) {
 	found, err := v.via.collect(ctx, postgresRequest{sql: listWriters, args: []any{r.table}, catalog: true})
 	if unsupported(err) {
 		v.refused = true
-		r.warnOfLateRows("its open transactions can't be read from pg_locks: " + err.Error())
+		r.riskLateRows("its open transactions can't be read from pg_locks (" + err.Error() + ")")
 		return nil, nil
 	}
 	open := make([]writer, len(found))
@@ -107,15 +112,20 @@ func unsupported(err error) bool {
 	return errors.As(err, &e) && len(e.Code) == 5 && slices.Contains([]string{"42", "0A", "XX"}, e.Code[:2])
 }
 
-// warnOfLateRows logs why rows that commit late can be missed, unless a delay protects them.
-func (r *reader) warnOfLateRows(cause string) {
-	cure := "Set timestamp.delay.interval.ms to more than the longest transaction takes"
+const locksCheck = "locks"
+
+// riskLateRows reports why rows that commit late can be missed, unless a delay protects them.
+func (r *reader) riskLateRows(cause string) {
+	const delay = "timestamp.delay.interval.ms"
+	cure := advice.Edit("Set "+delay+" to more than the longest transaction takes.", delay)
 	if r.selection.mode == Incrementing {
-		cure = "Use mode=timestamp+incrementing with a timestamp.delay.interval.ms above the longest transaction"
+		cure = advice.Edit("Use mode=timestamp+incrementing with a "+delay+" above the longest transaction.",
+			"mode", "timestamp.column.name", delay)
 	} else if r.c.Delay > 0 {
 		return
 	}
-	r.warnOnce(fmt.Sprintf("Rows of %s that commit late can be missed: %s. %s", r.what, cause, cure))
+	r.setRisks(locksCheck, connectors.Finding{Code: finding.RowsAtRisk, Subject: r.subject(), Cure: cure,
+		Message: fmt.Sprintf("Rows of %s that commit late can be missed: %s.", r.subject(), cause)})
 }
 
 // describeWriter names a writer for the status. It omits the query, which can contain data.

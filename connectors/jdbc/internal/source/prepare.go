@@ -68,7 +68,7 @@ func (r *reader) prepare(ctx context.Context, l link) error {
 			return statementError{err}
 		}
 		r.position.stamp, r.stored = now, true // a later attempt must not skip the rows since
-		r.startsNow = true
+		r.startsNow, r.ends.origin = true, r.position
 	}
 	if r.table == "" {
 		return r.prepareQuery(ctx, l, id, stamps)

@@ -3,6 +3,10 @@ package source
 import (
 	"cmp"
 	"fmt"
+
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // progress follows the keys of an open result.
@@ -41,14 +45,16 @@ func (r *reader) admit(p position) (position, bool, error) {
 			"would repeat at each poll. Its own condition must compare the mode's columns with the parameters (?); "+
 			"for rows that commit late, use timestamp.delay.interval.ms")
 	case p.compare(r.from) <= 0:
-		r.warnOnce(fmt.Sprintf("The database returns rows of %s that are not after the stored position; they are "+
-			"skipped. It compares the mode's columns with another precision or format, or the query's condition "+
-			"includes the position", r.what))
+		if !r.oldRows {
+			r.oldRows = true
+			r.log.Warn(fmt.Sprintf("The database returns rows of %s that are not after the stored position; they are "+
+				"skipped. It compares the mode's columns with another precision or format, or the query's condition "+
+				"includes the position", r.what))
+		}
 		r.unlimited = true // such rows could fill the limit
 		return p, false, nil
 	case p.compare(r.highest) < 0:
-		r.warnOnce(fmt.Sprintf("The rows of %s are not in the order of the mode's columns, so a stop in the middle "+
-			"of a result can skip rows. A query with its own condition needs its own ORDER BY", r.what))
+		r.reportUnordered()
 		r.rewind = true
 		return r.highest, true, nil
 	}
@@ -57,4 +63,18 @@ func (r *reader) admit(p position) (position, bool, error) {
 	}
 	r.tied++
 	return p, true, nil
+}
+
+func (r *reader) reportUnordered() {
+	if r.unordered {
+		return
+	}
+	r.unordered = true
+	cure := advice.Outside("Store the values of the mode's columns in one format that sorts by time or number.")
+	if r.ownCondition {
+		cure = advice.Edit("A query with its own condition needs its own ORDER BY.", r.c.querySetting())
+	}
+	r.setRisks("order", connectors.Finding{Code: finding.RowsAtRisk, Subject: r.subject(), Cure: cure,
+		Message: fmt.Sprintf("The rows of %s are not in the order of the mode's columns, so a stop in the middle of a "+
+			"result can skip rows.", r.subject())})
 }

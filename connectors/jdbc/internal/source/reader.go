@@ -29,6 +29,7 @@ type reader struct {
 	fieldHistory
 	selection
 	c    *Config
+	tc   connectors.SourceTaskContext // takes the findings; nil in a validation
 	log  *slog.Logger
 	name database.Name // of the table
 	what string        // for messages
@@ -43,8 +44,11 @@ type reader struct {
 	exact     bool
 	unlimited bool // the row limit is not applied, since it could lose rows
 	equalKeys bool // rows with equal keys were seen
+	unordered bool // rows out of order were seen
+	oldRows   bool // rows that are not after the position were seen
 	hold      hold
 	times     timeCheck
+	ends      endCheck
 
 	last  time.Time     // when the last attempt ended
 	pause time.Duration // until the next one
@@ -56,8 +60,7 @@ type reader struct {
 	// trial reports whether rows are read without being sent, until the problem is gone. Otherwise each attempt
 	// would repeat the rows before the bad one.
 	trial    bool
-	reported string          // the reader's line in the status
-	logged   map[string]bool // warnings
+	reported string // the reader's line in the status
 
 	// Of the open result:
 	progress
@@ -75,7 +78,7 @@ type reader struct {
 }
 
 func newReader(c *Config, log *slog.Logger, clock *clock, name database.Name) *reader {
-	r := &reader{c: c, log: log, name: name, logged: make(map[string]bool)}
+	r := &reader{c: c, log: log, name: name}
 	r.maker.clock, r.maker.stamp, r.maker.mapping = clock, logicalStamp, c.Numeric
 	if g, ok := stamps[c.Granularity]; ok {
 		r.maker.stamp = g.value
@@ -83,6 +86,7 @@ func newReader(c *Config, log *slog.Logger, clock *clock, name database.Name) *r
 	r.selection = selection{mode: c.Mode}
 	r.offsets.mode = c.Mode
 	r.position = position{c.IncrementingInitial, instant{c.TimestampInitial.Unix(), int64(c.TimestampInitial.Nanosecond())}}
+	r.ends.origin = r.position
 	topic := c.TopicPrefix + name.Table
 	var partition *data.MapValue
 	if name.Table == "" {
@@ -112,8 +116,7 @@ func (r *reader) open(ctx context.Context, l link) error {
 		r.position = r.from
 	}
 	if r.rows != nil && r.problem == nil && r.restartRepeats() {
-		r.log.Warn("The connection ended in the middle of a bulk read or between rows with the same key; "+
-			"these rows are read again, and repeat", "for", r.what)
+		r.reportRepeats()
 	}
 	r.rows, r.sent, r.holds, r.held = nil, false, false, data.Record{}
 	r.progress = progress{}
@@ -156,6 +159,7 @@ func (r *reader) nextWindow(ctx context.Context, l link) (w window, some bool, e
 		}
 		r.times.run(ctx, l, r, now)
 	}
+	r.ends.run(ctx, l, r, now)
 	end := now.minus(r.c.Delay)
 	w = window{r.selection, end}
 	p, ok := l.(*postgres)

@@ -131,7 +131,7 @@ func (d *sqlserver) nowFor(ctx context.Context, l *sqlLink, r *reader) (instant,
 	if r.startsNow { // that position is the server's local time, read as a time in db.timezone
 		_, server := now.Zone()
 		r.position.stamp.sec += r.maker.clock.zone.Offset(r.position.stamp.sec) - int64(server)
-		r.startsNow = false
+		r.startsNow, r.ends.origin = false, r.position
 	}
 	return instant{now.Unix(), int64(now.Nanosecond())}, nil
 }

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/database"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // mostNamed is how many tables or transactions a status names.
@@ -29,9 +31,6 @@ func (r *reader) status() string {
 	if holders := r.hold.holders(); holders != "" {
 		return fmt.Sprintf("new rows of %s are held back until the open transactions that write to it end: %s",
 			r.what, holders)
-	}
-	if r.times.notice == "" && r.c.ReportSkipped {
-		return r.skippedNotice()
 	}
 	return r.times.notice
 }
@@ -82,10 +81,30 @@ func (t *Task) showStatus() {
 	advice.Waiting(t.tc, strings.Join(abridged(append(lines, hints...)), "\n"), a)
 }
 
-// warnOnce logs a warning unless the reader has logged it before.
-func (r *reader) warnOnce(text string) {
-	if !r.logged[text] {
-		r.logged[text] = true
-		r.log.Warn(text)
+// subject names the table or the query in findings.
+func (r *reader) subject() string {
+	if r.table == "" {
+		return r.what
 	}
+	return r.name.String()
+}
+
+// setRisks replaces the risks that one check has found for r.
+func (r *reader) setRisks(check string, risks ...connectors.Finding) {
+	connectors.SetRisks(r.tc, check+" of "+r.what, risks)
+}
+
+// reportRepeats reports that rows of an interrupted result are sent again. That is a loss only with exactly-once
+// delivery, and in a mode that does not repeat rows anyway.
+func (r *reader) reportRepeats() {
+	if r.selection.mode == Bulk || !connectors.ExactlyOnce(r.tc) {
+		r.log.Warn("The connection ended in the middle of a bulk read or between rows with the same key; "+
+			"these rows are read again, and repeat", "for", r.what)
+		return
+	}
+	connectors.ReportLoss(r.tc, connectors.Finding{Code: finding.RecordsRepeated, Subject: r.subject(),
+		Message: fmt.Sprintf("Rows of %s were sent twice, because the connection ended between rows with the same "+
+			"values in the mode's columns.", r.subject()),
+		Cure: advice.Edit("Remove the duplicates, and use a mode with a unique incrementing column.",
+			"mode", r.c.incrementingSetting())})
 }

@@ -54,6 +54,7 @@ func (t *Task) start(ctx context.Context) error {
 	var owners []*reader // of each partition
 	for _, name := range names {
 		r := newReader(&t.c, t.tc.Log(), clock, name)
+		r.tc = t.tc
 		t.readers = append(t.readers, r)
 		own := []*data.MapValue{r.template.SourcePartition}
 		if name.Table != "" {
@@ -207,6 +208,7 @@ func (t *Task) batch(ctx context.Context, r *reader) ([]data.Record, error) {
 		t.spare = out
 	} else {
 		r.sent = true
+		r.reportSkipped(len(out))
 	}
 	if err != nil {
 		t.turn = nil

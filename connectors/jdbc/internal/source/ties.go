@@ -4,6 +4,9 @@ import (
 	"fmt"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // A statement continues after a key, so the position may reach a key only with the last row that has it. The mode
@@ -20,9 +23,10 @@ func (m Mode) hasID() bool { return m == Incrementing || m == TimestampIncrement
 func (r *reader) tie(out []data.Record) []data.Record {
 	if !r.equalKeys {
 		r.equalKeys = true
-		r.log.Warn(fmt.Sprintf("Several rows of %s have the same value in the incrementing column %s. They repeat "+
-			"after a stop between them, and one that is added after the value was read is missed. Use a unique column",
-			r.what, r.selection.id))
+		r.setRisks("ties", connectors.Finding{Code: finding.RowsAtRisk, Subject: r.selection.id + " of " + r.subject(),
+			Message: fmt.Sprintf("Several rows have the same value in the incrementing column %s of %s, so a row that "+
+				"is added after its value was read is missed.", r.selection.id, r.subject()),
+			Cure: advice.Edit("Use a unique column in "+r.c.incrementingSetting()+".", r.c.incrementingSetting())})
 	}
 	r.position = r.earlier
 	if r.pageRows > 0 && r.count >= r.pageRows {

@@ -3,11 +3,11 @@ package source
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/troupeio/troupe/connectors/internal/database"
-	"github.com/troupeio/troupe/internal/retry"
 )
 
 const (
@@ -15,19 +15,18 @@ const (
 	leastAhead = 10 * time.Minute
 	mostAhead  = 27 * time.Hour
 	// Limits of the pause between two checks, which doubles.
-	firstTimeCheck = 2 * time.Second
-	lastTimeCheck  = time.Minute
+	firstCheckPause = 2 * time.Second
+	lastCheckPause  = time.Minute
 )
 
 // timeCheck looks for rows that the timestamp modes do not find because of a setting.
 type timeCheck struct {
 	notice string // for the status, "" if there are none
 	never  bool   // the rows will not be found later either
-	next   time.Time
-	checks int // completed so far
+	schedule
 }
 
-// run updates the notice if a check is due. Checks take at most a hundredth of the time, also without an index.
+// run updates the notice if a check is due.
 func (t *timeCheck) run(ctx context.Context, l link, r *reader, now instant) {
 	begun := time.Now()
 	if begun.Before(t.next) {
@@ -37,14 +36,12 @@ func (t *timeCheck) run(ctx context.Context, l link, r *reader, now instant) {
 	if t.never = t.notice != ""; !t.never {
 		t.notice = rowsAhead(ctx, l, r, now)
 	}
-	pause := retry.Backoff{Initial: firstTimeCheck, Max: lastTimeCheck}.Delay(t.checks)
-	t.checks++
-	t.next = begun.Add(max(pause, 100*time.Since(begun)))
+	t.done(begun)
 }
 
 func rowsAhead(ctx context.Context, l link, r *reader, now instant) string {
 	from := position{r.position.id, now.minus(min(r.c.Delay, 0) - leastAhead)}
-	if !l.exists(ctx, r.maker.clock, r.filtered(r.c), from.arguments(r.selection.mode, now.minus(-mostAhead))) {
+	if !exists(ctx, l, r.maker.clock, r.filtered(r.c), from.arguments(r.selection.mode, now.minus(-mostAhead))) {
 		return ""
 	}
 	cure := fmt.Sprintf("If the column holds local times, set db.timezone, which is %s, to their zone", r.c.Server.Zone)
@@ -66,24 +63,43 @@ func otherStorage(ctx context.Context, l link, r *reader) string {
 		types, form, cure = "'integer', 'real'", "numbers", "Remove date_class=TEXT from connection.url"
 	}
 	_, stamp := r.keys(r.c)
-	if !l.exists(ctx, r.maker.clock, r.query+" WHERE typeof("+stamp+") IN ("+types+")", nil) {
+	if !exists(ctx, l, r.maker.clock, r.query+" WHERE typeof("+stamp+") IN ("+types+")", nil) {
 		return ""
 	}
 	return fmt.Sprintf("%s stores times in %s as %s, and these rows are not found. %s",
 		r.what, strings.Join(r.timestamps, " or "), form, cure)
 }
 
-func existsStatement(s *database.Server, query string) string {
-	return nativeSQL(s, "SELECT CASE WHEN EXISTS ("+query+") THEN 1 ELSE 0 END")
+func existsQuery(query string) string {
+	return "SELECT CASE WHEN EXISTS (" + query + ") THEN 1 ELSE 0 END"
 }
 
-func (p *postgres) exists(ctx context.Context, c *clock, query string, args []any) bool {
+// exists reports whether a query in JDBC's syntax has a row. It only serves hints, so an error counts as none.
+func exists(ctx context.Context, l link, c *clock, query string, args []any) bool {
+	v, _ := l.scalar(ctx, c, existsQuery(query), args)
+	n, _ := integer(v)
+	return n == 1
+}
+
+// integer converts a result of [link.scalar].
+func integer(v any) (int64, bool) {
+	n, err := strconv.ParseInt(fmt.Sprint(v), 10, 64)
+	return n, err == nil
+}
+
+func (p *postgres) scalar(ctx context.Context, c *clock, query string, args []any) (any, bool) {
 	found, err := p.collect(ctx,
-		postgresRequest{sql: existsStatement(p.c.Server, query), args: args, clock: c, impatient: true})
-	return err == nil && len(found) == 1 && found[0][0] == "1"
+		postgresRequest{sql: nativeSQL(p.c.Server, query), args: args, clock: c, impatient: true})
+	if err != nil || len(found) != 1 {
+		return nil, false
+	}
+	if found[0][0] == "" {
+		return nil, true
+	}
+	return found[0][0], true
 }
 
-func (l *sqlLink) exists(ctx context.Context, c *clock, query string, args []any) bool {
+func (l *sqlLink) scalar(ctx context.Context, c *clock, query string, args []any) (v any, ok bool) {
 	if d, ok := l.dialect.(*sqlite); ok {
 		d.values = newSqliteDates(l.c)
 	}
@@ -91,6 +107,9 @@ func (l *sqlLink) exists(ctx context.Context, c *clock, query string, args []any
 	for i, a := range args {
 		values[i] = l.argument(c, a)
 	}
-	var found int
-	return l.conn.QueryRowContext(ctx, existsStatement(l.c.Server, query), values...).Scan(&found) == nil && found == 1
+	err := l.conn.QueryRowContext(ctx, nativeSQL(l.c.Server, query), values...).Scan(&v)
+	if text, ok := v.([]byte); ok {
+		v = string(text)
+	}
+	return v, err == nil
 }

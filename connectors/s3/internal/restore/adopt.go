@@ -3,23 +3,22 @@ package restore
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/errtext"
-	"github.com/troupeio/troupe/internal/seldom"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // adopt takes over the result of a listing. It returns the offsets that have changed.
 func (t *task) adopt(s *scan) (batch []data.Record, err error) {
 	for _, p := range t.progress {
-		skipped := t.skipped.Load()
-		if err := t.reconcile(p, s.tally(p)); err != nil {
+		skipped, found := t.skipped.Load(), s.tally(p)
+		if err := t.reconcile(p, found); err != nil {
 			return nil, err
 		}
-		if t.skipped.Load() > skipped {
+		if t.skipped.Load() > skipped || found.rewritten != nil {
 			batch = append(batch, p.offsetRecord())
 		}
 	}
@@ -37,7 +36,7 @@ func (t *task) reconcile(p *progress, found *tally) error {
 	if !p.done && !found.current {
 		cause := fmt.Errorf("%q was deleted after %d of its records had been restored", p.object, p.records)
 		const cure = "Put the object back, then restart the task."
-		if err := t.onError(cause, "the rest of the object", cure); err != nil {
+		if err := t.onError(cause, p.object, "the rest of the object", cure); err != nil {
 			return err
 		}
 		p.done = true
@@ -45,17 +44,32 @@ func (t *task) reconcile(p *progress, found *tally) error {
 	if p.older != unknown && found.older > p.older {
 		cause := fmt.Errorf("%s of %s appeared below offset %d after the restore had passed it; the newest there is %q",
 			errtext.Count(int(found.older-p.older), "object"), data.OfMap(p.partition), p.floor, found.newestOld.name())
-		if err := t.onError(cause, "late objects", "Rename each late object, with its keys and headers, so that "+
-			".replay-1 (or another unused number) follows the offset. Then restart the task."); err != nil {
+		const cure = renameCure + " Then restart the task."
+		if err := t.onError(cause, found.newestOld.name(), "late objects", cure); err != nil {
 			return err
 		}
 	} else if found.rewritten != nil {
-		t.tc.Log().Warn("An object was written after the restore had passed it, and is not read again",
-			"object", found.rewritten.name())
+		t.reportRewritten(p, found.rewritten)
 	}
 	sortMarks(found.window)
 	p.window, p.older, p.modified = found.window, found.older, found.newest
 	return nil
+}
+
+const renameCure = "Rename each late object, with its keys and headers, so that .replay-1 (or another unused number) " +
+	"follows the offset."
+
+// reportRewritten reports an object that was written after the restore had passed it. A recent one is known by its
+// name, and a sink that restarts writes such an object again with the same records. An older one may be new.
+func (t *task) reportRewritten(p *progress, o *object) {
+	if o.start >= p.floor {
+		t.tc.Log().Warn("An object was written again after it was restored, and is not read again", "object", o.name())
+		return
+	}
+	connectors.ReportLoss(t.tc, connectors.Finding{Code: finding.RestoreSkipped, Subject: o.name(),
+		Message: fmt.Sprintf("The object %s was written after the restore had passed its offset, and is not read.",
+			o.name()),
+		Cure: advice.Outside(renameCure)})
 }
 
 // explain reports the objects that the task does not read.
@@ -74,12 +88,21 @@ func (t *task) explain(s *scan) {
 		return
 	}
 	connectors.Waiting(t.tc, "")
+	var risks []connectors.Finding
 	if s.foreign.count > 0 && t.share.index == 0 {
-		seldom.Log(t.tc.Log(), slog.LevelWarn, "Ignoring objects whose names do not fit "+fitting,
-			"count", s.foreign.count, "example", s.foreign.first)
+		risks = append(risks, connectors.Finding{Code: finding.ObjectsIgnored, Subject: topicsDirKey,
+			Count: int64(s.foreign.count),
+			Message: fmt.Sprintf("Objects under %s, such as %q, are not restored, because their names do not fit the "+
+				"settings.", topicsDirKey, s.foreign.first),
+			Cure: advice.Edit("If the sink wrote them, give "+fitting+" the values that they have there.",
+				topicsDirKey, formatKey, directoryDelimKey, fileDelimKey)})
 	}
 	if s.orphans.count > 0 {
-		seldom.Log(t.tc.Log(), slog.LevelWarn, "Ignoring keys without values; if they are tombstones, set "+
-			tombstoneKey+" as in the sink", "count", s.orphans.count, "example", s.orphans.first)
+		risks = append(risks, connectors.Finding{Code: finding.ObjectsIgnored, Subject: tombstoneKey,
+			Count: int64(s.orphans.count),
+			Message: fmt.Sprintf("Keys without values, such as %q, are not restored, because they are outside the "+
+				"directory that %s names.", s.orphans.first, tombstoneKey),
+			Cure: advice.Edit("If they are tombstones, set "+tombstoneKey+" as in the sink.", tombstoneKey)})
 	}
+	connectors.SetRisks(t.tc, "listing", risks)
 }

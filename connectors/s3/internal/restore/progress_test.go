@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors/connectortest"
 	"github.com/troupeio/troupe/connectors/s3/internal/store"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // model runs a task's listings and offsets on a bucket of names, with its own clock.
@@ -176,7 +177,7 @@ func TestObjectBelowTheWindowIsReported(t *testing.T) {
 		m, _, late := behind()
 		for _, m.settings.tolerant = range []bool{true, false} {
 			m.restart()
-			if err := m.drain(); err != nil || m.tc.Logged(late) != 1 {
+			if err := m.drain(); err != nil || !lostOnce(m, late) {
 				t.Errorf("got %v and the log %q", err, m.tc.LogText())
 			}
 		}
@@ -184,8 +185,14 @@ func TestObjectBelowTheWindowIsReported(t *testing.T) {
 	t.Run("a deletion keeps the count", func(t *testing.T) {
 		m, first, late := behind()
 		delete(m.bucket, first)
-		if err := m.drain(); err != nil || m.tc.Logged(late) != 1 {
+		if err := m.drain(); err != nil || !lostOnce(m, late) {
 			t.Errorf("got %v and the log %q", err, m.tc.LogText())
 		}
 	})
+}
+
+// lostOnce reports whether the only loss is one report of an object.
+func lostOnce(m *model, name string) bool {
+	got := m.tc.Losses()
+	return len(got) == 1 && got[0].Code == finding.RestoreSkipped && got[0].Subject == name && got[0].Count == 1
 }

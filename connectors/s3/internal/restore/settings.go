@@ -98,7 +98,7 @@ func define() *configdef.Def {
 		{Name: onErrorKey, Type: configdef.String, Default: "fail", Importance: medium,
 			Validator: configdef.OneOfAnyCase("fail", "log", "ignore"),
 			Doc: "What to do about a record or an object that cannot be restored. fail ends the task. " +
-				"log and ignore skip it with a warning."},
+				"log and ignore skip it and report a loss."},
 	} {
 		def.Define(k)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/s3/internal/store"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
@@ -32,15 +33,15 @@ type task struct {
 	decoders   *decoders
 	queueLimit int
 
-	progress map[series]*progress
-	queue    []*object // the first is the current object
-	reader   *reader   // of the current object; nil if it is not open
-	offsets  *data.LazyOffsets
-	nextList time.Time
-	whole    bool  // the last listing queued all that remains
-	noMatch  error // why the last listing found nothing
-	failure  error // follows the records that were read before it
-	warned   bool  // of the order of tombstones
+	progress   map[series]*progress
+	queue      []*object // the first is the current object
+	reader     *reader   // of the current object; nil if it is not open
+	offsets    *data.LazyOffsets
+	nextList   time.Time
+	whole      bool  // the last listing queued all that remains
+	noMatch    error // why the last listing found nothing
+	failure    error // follows the records that were read before it
+	tombstones bool  // the risk of their order was reported
 
 	restored, skipped atomic.Int64
 }
@@ -126,7 +127,7 @@ func (t *task) read(ctx context.Context) (batch []data.Record, err error) {
 			p.begin(o)
 		}
 		t.reader, t.offsets = newReader(), p.offsets()
-		t.warnOfTombstones(o)
+		t.checkTombstones(o)
 	}
 	r := t.reader
 	defer context.AfterFunc(ctx, r.cancel)()
@@ -141,7 +142,7 @@ func (t *task) read(ctx context.Context) (batch []data.Record, err error) {
 		record := data.NewSourceRecord(p.partition, t.offsets.At(r.read), o.topic, nil, data.Null)
 		record.Partition = o.partition
 		if bad := r.fill(&record); bad != nil {
-			if err := t.onError(bad, "the record", replaceCure); err != nil {
+			if err := t.onError(bad, o.name(), "the record", replaceCure); err != nil {
 				return batch, err
 			}
 			record = data.NewOffsetRecord(p.partition, record.SourceOffset)
@@ -154,13 +155,16 @@ func (t *task) read(ctx context.Context) (batch []data.Record, err error) {
 	return t.end(batch, err)
 }
 
-// warnOfTombstones logs once that the objects do not record where a tombstone was among the values of its rotation.
-func (t *task) warnOfTombstones(o *object) {
-	if !t.warned && o.files[valuesPart].Name == "" {
-		t.warned = true
-		t.tc.Log().Warn("Restoring tombstones, whose order among the values of the same rotation is unknown; "+
-			"a key that has both there may be wrongly kept or deleted", "object", o.name())
+// checkTombstones reports that the objects do not record where a tombstone was among the values of its rotation.
+func (t *task) checkTombstones(o *object) {
+	if t.tombstones || o.files[valuesPart].Name != "" {
+		return
 	}
+	t.tombstones = true
+	connectors.SetRisks(t.tc, "tombstones", []connectors.Finding{{Code: finding.TombstoneOrder, Subject: "tombstones",
+		Message: "The order of tombstones among the values of the same rotation is unknown, so a key that has both " +
+			"there may be wrongly kept or deleted.",
+		Cure: advice.Outside("Compare the keys that have tombstones with their source.")}})
 }
 
 const replaceCure = "Replace the object with an intact copy, or correct the settings that describe its format, " +
@@ -184,7 +188,7 @@ func (t *task) end(batch []data.Record, cause error) ([]data.Record, error) {
 	case errors.Is(cause, errEnd):
 		t.restored.Add(1)
 	default:
-		if err := t.onError(cause, "the rest of the object", replaceCure); err != nil {
+		if err := t.onError(cause, o.name(), "the rest of the object", replaceCure); err != nil {
 			return batch, err
 		}
 	}
@@ -193,16 +197,21 @@ func (t *task) end(batch []data.Record, cause error) ([]data.Record, error) {
 	return append(batch, o.progress.offsetRecord()), nil
 }
 
-// onError applies behavior.on.error. It returns nil if the task continues without the named loss.
-func (t *task) onError(cause error, loss, cure string) error {
+// onError applies behavior.on.error. It returns nil if the task continues without the named loss, which
+// concerns the object with this name.
+func (t *task) onError(cause error, name, loss, cure string) error {
 	if !t.settings.tolerant {
 		err := data.Errorf("%v (%s=log skips %s)", cause, onErrorKey, loss)
 		return advice.With(err, advice.BadRecord, advice.Restart(cure))
 	}
 	t.skipped.Add(1)
-	// An object of bad records must not flood the log, but each object is named.
+	connectors.ReportLoss(t.tc, connectors.Finding{Code: finding.RestoreSkipped, Subject: name,
+		Message: fmt.Sprintf("Records of the object %s were not restored, because %s skips errors.", name, onErrorKey),
+		Cure: advice.Edit("The log gives the reason. To read an intact copy, store it with .replay-1 after the offset "+
+			"in its name; with "+onErrorKey+"=fail, the task stops at such an error.", onErrorKey)})
+	// The cause can quote a record, so the finding lacks it. An object of bad records must not flood the log.
 	if t.reader == nil || !t.reader.warned {
-		t.tc.Log().Warn("Skipping "+loss+" because of "+onErrorKey, "err", cause.Error())
+		t.tc.Log().Info("Skipping "+loss+" because of "+onErrorKey, "err", cause.Error())
 	}
 	if t.reader != nil {
 		t.reader.warned = true

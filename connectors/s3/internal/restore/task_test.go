@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/connectortest"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/testrig/s3test"
 )
 
@@ -59,13 +60,13 @@ func TestOrderKeysHeadersAndTombstones(t *testing.T) {
 	}
 	r.expect("t-0 k=a h:1 h:2", "t-0 r=again h:1 h:2", "t-0 k=null h:1 h:2",
 		"t-0 m=123456789012345678901234567890 h:1 h:2")
-	if r.tc.Logged("a copy") == 0 {
-		t.Error("the ignored names are not logged")
+	if got := fmt.Sprint(r.tc.Risks()); !strings.Contains(got, "a copy") {
+		t.Errorf("got the risks %+v", got)
 	}
 	r.put("t/tombstone/t+0+200.keys.json", lines(`"m"`))
 	r.put("t/tombstone/t+0+200.headers.json", lines(headers))
 	r.expect("t-0 m=null h:1 h:2")
-	if n := r.tc.Logged("Restoring tombstones"); n != 1 {
+	if n := r.tc.Logged("kind=risk code=" + finding.TombstoneOrder); n != 1 {
 		t.Errorf("%d warnings about the order of tombstones, want 1", n)
 	}
 }
@@ -164,7 +165,8 @@ func TestDamagedObjects(t *testing.T) {
 			r.config[onErrorKey] = "log"
 			r.restart()
 			r.expect(c.records("t-1 ", 1)...)
-			if r.tc.Logged("t+0+0"+c.extension) != 1 {
+			if got := r.tc.Losses(); r.tc.Logged("Skipping ") != 1 || len(got) != 1 ||
+				!strings.HasSuffix(got[0].Subject, "t+0+0"+c.extension) {
 				t.Errorf("the log has %q", r.tc.LogText())
 			}
 			r.config[onErrorKey] = "fail"

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"cmp"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/connectors/internal/batch"
 	"github.com/troupeio/troupe/connectors/search/internal/settings"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // warningInterval is the shortest time between two warnings of one kind.
@@ -19,6 +21,7 @@ const warningInterval = time.Minute
 // policy applies the class's settings to records that are not written, and counts them. It is safe for concurrent use.
 type policy struct {
 	config      *settings.Config
+	tc          connectors.SinkTaskContext
 	log         *slog.Logger
 	hasReporter bool
 
@@ -31,6 +34,41 @@ type tally struct {
 	count    atomic.Int64
 	warnedAt atomic.Int64 // Unix nanoseconds
 }
+
+// skip drops a record that no dead letter queue keeps, and reports the loss. t is the record's kind of problem.
+func (p *policy) skip(t *tally, item *batch.Item) batch.Result {
+	cause := "they could not become documents"
+	cure := advice.Edit("Remove "+settings.DropInvalidKey+deadLetterCure,
+		settings.DropInvalidKey, toleranceKey, queueKey)
+	switch {
+	case t == &p.malformedDocs:
+		cause = "the server refused their documents"
+		cure = advice.Edit("Remove "+settings.MalformedKey+deadLetterCure,
+			settings.MalformedKey, toleranceKey, queueKey)
+	case t != &p.unexpected:
+	case p.config.Stream != nil:
+		cause = "the data stream already had their ids"
+		cure = advice.Set("Set "+settings.KeyIgnoreKey+"=true, which gives each record its own id.",
+			settings.KeyIgnoreKey, "true")
+	case p.config.VersionHeader != "": // the producer's versions say that the record is outdated
+		return batch.Result{Outcome: batch.Skip}
+	default:
+		cause = "their documents had newer versions; the topic may have been recreated, or another writer is active"
+		cure = advice.Outside("Stop any other writer. Then delete the outdated documents or use a new index, and " +
+			"reset the offsets.")
+	}
+	tp := connectors.TopicPartition{Topic: item.Topic, Partition: item.Partition}.String()
+	connectors.ReportLoss(p.tc, connectors.Finding{Code: finding.DocumentsDropped, Subject: tp, Cure: cure,
+		Offsets: &connectors.OffsetRange{First: item.Offset, Last: item.Offset},
+		Message: fmt.Sprintf("Records of %s were dropped, because %s.", tp, cause)})
+	return batch.Result{Outcome: batch.Skip}
+}
+
+const (
+	toleranceKey   = "errors.tolerance"
+	queueKey       = "errors.deadletterqueue.topic.name"
+	deadLetterCure = ", and keep such records with " + toleranceKey + "=all and " + queueKey + "."
+)
 
 func (p *policy) warn(t *tally, item *batch.Item, err error) {
 	now, last := time.Now().UnixNano(), t.warnedAt.Load()
@@ -57,7 +95,7 @@ func (p *policy) apply(b settings.Behavior, t *tally, item *batch.Item, err erro
 	case fails:
 		return batch.Result{Outcome: batch.Fail, Err: err}
 	}
-	return batch.Result{Outcome: batch.Skip}
+	return p.skip(t, item)
 }
 
 // invalid handles a record that cannot become a document.
@@ -131,8 +169,10 @@ func (p *policy) conflict(item *batch.Item, versioned bool, text string) batch.R
 		return p.apply(p.config.Conflicts, &p.unexpected, item, err)
 	case versioned:
 		p.unexpected.count.Add(1)
-		p.warn(&p.unexpected, item, err)
-		return batch.Result{Outcome: batch.Skip}
+		if p.config.VersionHeader != "" {
+			p.warn(&p.unexpected, item, err)
+		}
+		return p.skip(&p.unexpected, item)
 	case p.hasReporter:
 		return p.apply(settings.Report, &p.unexpected, item, err)
 	}

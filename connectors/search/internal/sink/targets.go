@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/connectors/search/internal/server"
 	"github.com/troupeio/troupe/connectors/search/internal/settings"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/httpclient"
 	"github.com/troupeio/troupe/internal/seldom"
 )
@@ -25,11 +26,11 @@ const maxTargets = 10_000
 type targets struct {
 	config *settings.Config
 	client *server.Client
+	tc     connectors.SinkTaskContext
 	log    *slog.Logger
 
-	byTopic    map[string]*target
-	last       *target
-	warnedDate bool
+	byTopic map[string]*target
+	last    *target
 }
 
 type target struct {
@@ -39,6 +40,7 @@ type target struct {
 	created      bool // nothing remains to be created, apart from the mapping
 	lacksMapping bool // and the values so far had no schema
 	ready        bool
+	hasDate      bool // the schema that the mapping comes from has a Date field
 }
 
 // prepared returns the target of a record. A [data.Error] is about the record.
@@ -88,7 +90,9 @@ func (ts *targets) prepare(ctx context.Context, t *target, r *data.Record) error
 		if mapping = document.NewMapping(ts.config.Class, r.ValueSchema); ts.config.KeepNulls {
 			mapping.KeepNulls()
 		}
-		ts.warnOfDates(t, r.ValueSchema)
+		if t.hasDate = document.HasDate(r.ValueSchema); t.hasDate {
+			connectors.SetRisks(ts.tc, "dates of "+t.topic, []connectors.Finding{dateAsDays(t)})
+		}
 	}
 	if !t.created {
 		if err := ts.create(ctx, t, mapping); err != nil {
@@ -122,6 +126,8 @@ func (ts *targets) putMapping(ctx context.Context, t *target, mapping document.M
 		ts.log.Warn("the data stream keeps its template's mapping", "stream", t.Name, "err", err)
 	} else if err != nil {
 		return explainMapping(fmt.Errorf("putting the mapping of %s: %w", t.Name, err))
+	} else {
+		ts.mapped(t)
 	}
 	t.ready = true
 	return nil
@@ -152,7 +158,9 @@ func (ts *targets) create(ctx context.Context, t *target, mapping document.Mappi
 			return nil
 		}
 		t.ready, err = ts.client.CreateIndex(ctx, t.Name, mapping)
-		t.created = err == nil
+		if t.created = err == nil; t.ready {
+			ts.mapped(t)
+		}
 		return explainMapping(err)
 	}
 	exists, err := ts.client.Exists(ctx, t.Name)
@@ -187,10 +195,17 @@ func (ts *targets) createStream(ctx context.Context, name string) error {
 	return err
 }
 
-func (ts *targets) warnOfDates(t *target, s *data.Schema) {
-	if !ts.warnedDate && document.HasDate(s) {
-		ts.warnedDate = true
-		ts.log.Warn("a Date field is written as days, which the server reads as milliseconds; convert it with the "+
-			"transform TimestampConverter", "index", t.Name)
+// mapped follows the creation of a mapping. An existing mapping may read a Date correctly, but this one does not.
+func (ts *targets) mapped(t *target) {
+	if t.hasDate {
+		connectors.ReportLoss(ts.tc, dateAsDays(t))
 	}
+}
+
+func dateAsDays(t *target) connectors.Finding {
+	return connectors.Finding{Code: finding.DateAsDays, Subject: t.topic,
+		Message: fmt.Sprintf("A Date field of %s is written as days, which a mapping of the type date reads as "+
+			"milliseconds in 1970.", t.topic),
+		Cure: advice.Edit("Convert the field with the transform TimestampConverter, and write to a new index.",
+			"transforms")}
 }

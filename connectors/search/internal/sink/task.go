@@ -30,7 +30,7 @@ func (t *Task) Start(_ context.Context, tc connectors.SinkTaskContext, config ma
 	if err != nil {
 		return err
 	}
-	p := &policy{config: c, log: tc.Log(), hasReporter: tc.ErrantRecords() != nil}
+	p := &policy{config: c, tc: tc, log: tc.Log(), hasReporter: tc.ErrantRecords() != nil}
 	if setting := reportingSetting(c); setting != "" && !p.hasReporter {
 		return connectors.ConfigError("%s", setting+needsReporter)
 	}
@@ -42,7 +42,7 @@ func (t *Task) Start(_ context.Context, tc connectors.SinkTaskContext, config ma
 		t.losses = finding.NewSinkStage(tc, finding.KeepNulls(settings.ReplaceNullKey, "false"))
 	}
 	d := &destination{losses: t.losses, config: c, client: t.client, policy: p, window: t.window, owner: t.owner,
-		encoder: document.NewEncoder(c), targets: &targets{config: c, client: t.client, log: tc.Log()}}
+		encoder: document.NewEncoder(c), targets: &targets{config: c, client: t.client, tc: tc, log: tc.Log()}}
 	t.buffer = batch.New(tc, d, batch.Options{
 		MaxItems: c.BatchRecords, MaxBytes: max(c.BatchBytes, 0), Linger: c.Linger, MaxInFlight: c.InFlight,
 		MaxBuffered: c.Buffered, Backoff: c.Backoff, QuietRetries: c.Retries, FlushTimeout: c.FlushTimeout,
