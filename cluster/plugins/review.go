@@ -49,7 +49,8 @@ func (p *Catalog) Review(ctx context.Context, config map[string]*string) cluster
 		}
 	}
 	if len(out.Errors) == 0 {
-		for _, risk := range p.Risks(given, resolved) {
+		risks, _ := p.AllRisks(ctx, given, resolved) // validation has just reached the database
+		for _, risk := range risks {
 			out.Warnings = append(out.Warnings, cluster.WarningOf(risk))
 		}
 	}

@@ -1,6 +1,8 @@
 package plugins
 
 import (
+	"context"
+
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/finding"
 )
@@ -21,4 +23,18 @@ func (p *Catalog) Risks(config, resolved map[string]string) (out []finding.Entry
 		return nil
 	})
 	return out
+}
+
+// AllRisks adds the risks that a change data capture connector finds in its database to [Catalog.Risks], unless the
+// catalog is offline. The error means that the database could not be examined.
+func (p *Catalog) AllRisks(ctx context.Context, config, resolved map[string]string) ([]finding.Entry, error) {
+	risks := p.Risks(config, resolved)
+	if p.offline {
+		return risks, nil
+	}
+	found, err := p.Inspect(ctx, config, nil) // only the log depends on the offsets
+	for _, f := range found.Risks {
+		risks = append(risks, finding.NewEntry(finding.Risk, f))
+	}
+	return finding.Select(risks, nil), err
 }

@@ -116,7 +116,7 @@ func (d *doctor) examineConnector(ctx context.Context, c *connectorReport, catal
 		d.validate(ctx, c, catalog, raw)
 		d.examineNames(c, config)
 		d.examineParts(ctx, c, plugin.Kind, raw, config)
-		d.examineCapture(ctx, c, catalog, raw, config)
+		d.examineRisks(ctx, c, catalog, raw, config)
 		if plugin.Takeover != nil {
 			warnings := plugin.Takeover(ctx, config)
 			for _, setting := range slices.Sorted(maps.Keys(warnings)) {
@@ -130,25 +130,21 @@ func (d *doctor) examineConnector(ctx context.Context, c *connectorReport, catal
 	d.examineOffsets(ctx, c, config, held)
 }
 
-// examineCapture adds the warnings of a change data capture connector about its settings and its database.
-func (d *doctor) examineCapture(ctx context.Context, c *connectorReport, catalog *plugins.Catalog,
+// examineRisks adds the risks of a connector. For change data capture, it adds the warnings about the settings too.
+func (d *doctor) examineRisks(ctx context.Context, c *connectorReport, catalog *plugins.Catalog,
 	raw, config map[string]string) {
-	if !catalog.CanInspect(raw) {
-		return
+	if catalog.CanInspect(raw) {
+		for _, w := range catalog.PluginWarnings(raw, config) {
+			c.add(levelNote, w.Setting, w.Message, "")
+		}
 	}
-	for _, w := range catalog.PluginWarnings(raw, config) {
-		c.add(levelNote, w.Setting, w.Message, "")
-	}
-	for _, risk := range catalog.Risks(raw, config) {
-		w := cluster.WarningOf(risk)
-		c.add(levelNote, cmp.Or(w.Setting, risk.Subject), w.Message, "")
-	}
-	found, err := catalog.Inspect(ctx, raw, nil) // only the log depends on the offsets
-	if err != nil && !c.has(levelProblem) {      // validation has probably reported the same error
+	risks, err := catalog.AllRisks(ctx, raw, config)
+	if err != nil && !c.has(levelProblem) { // validation has probably reported the same error
 		c.add(levelNotChecked, "database", err.Error(), "")
 	}
-	for _, f := range found.Risks {
-		c.add(levelNote, "database", strings.TrimSpace(f.Message+" "+f.Cure.Text), "")
+	for _, risk := range risks {
+		w := cluster.WarningOf(risk)
+		c.add(levelNote, cmp.Or(w.Setting, risk.Subject), w.Message, "")
 	}
 }
 
