@@ -56,9 +56,17 @@ const errorHeader = "__connect.errors."
 // oldestKeptTimestamp is the age up to which a dead letter has the timestamp of its record.
 const oldestKeptTimestamp = time.Minute
 
+// Attach makes the queue the first reporter of a task's error handling.
+func (d *Writer) Attach(e *pipeline.Errors) {
+	e.Reporters, e.Keeps = slices.Insert(e.Reporters, 0, pipeline.Reporter(d)), d.keeps
+}
+
+// keeps reports whether the queue takes a record. If its write fails, the task fails before it passes the record.
+func (d *Writer) keeps(r *pipeline.Report) bool { return r.Raw != nil || d.Source != nil }
+
 // Report implements [pipeline.Reporter].
 func (d *Writer) Report(_ context.Context, r pipeline.Report) {
-	if r.Raw == nil && d.Source == nil {
+	if !d.keeps(&r) {
 		return
 	}
 	d.Counters.DLQRequests.Add(1)

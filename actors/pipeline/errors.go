@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/errtext"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
@@ -44,6 +45,12 @@ type Errors struct {
 	TolerateAll   bool
 	Reporters     []Reporter
 	Counters      *Counters
+	// Losses receives the skipped records that no dead letter queue keeps; nil: they are only counted.
+	Losses *finding.Recorder
+	// Keeps reports whether a dead letter queue keeps a record; nil: there is no queue.
+	Keeps func(*Report) bool
+	// UnusableQueue is the topic of a source's dead letter queue that cannot be used, or "".
+	UnusableQueue string
 	// Waiting, if not nil, is told why an operation is tried again, and "" when it isn't any
 	// more.
 	Waiting func(reason string)
@@ -127,6 +134,9 @@ func (e *Errors) Handle(ctx context.Context, r Report, again func(*Report) error
 	if then == EndsTask {
 		r.sample, r.Converted = r.Sample(), nil // the error outlives the batch
 		return false, &PoisonError{Report: r, Mismatch: r.mismatch()}
+	}
+	if e.Losses != nil && (e.Keeps == nil || !e.Keeps(&r)) {
+		e.Losses.ReportLoss(e.skipLoss(&r))
 	}
 	e.Counters.Skipped.Add(1)
 	return false, nil

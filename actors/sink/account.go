@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 
@@ -64,6 +65,21 @@ func committedBalance(offset int64, metadata string) (balance, bool) {
 	return b.balance, true
 }
 
+// committedGapEnd returns [balance.GapEnd] from the metadata of an offset, which need not have an account.
+func committedGapEnd(offset int64, metadata string) int64 {
+	var b storedBalance
+	if _, text := splitMetadata(metadata); json.Unmarshal([]byte(text), &b) != nil || b.Offset != offset {
+		return 0
+	}
+	return b.GapEnd
+}
+
+// ChosenMetadata returns the metadata for an offset that a user sets outside of a log that starts at logStart. The
+// sink then reports no loss for it.
+func ChosenMetadata(offset, logStart int64) string {
+	return fmt.Sprintf(`%s{"offset":%d,"gapEnd":%d}`, accountTag, offset, logStart)
+}
+
 // committedPlan returns the data of the plan in the metadata of an offset, or nil.
 func committedPlan(offset int64, metadata string) []byte {
 	var b storedBalance
@@ -86,6 +102,11 @@ func (s *assignments) continueTally(tp connectors.TopicPartition, sum balance, o
 	if k == nil || k.known {
 		return
 	}
+	if sum.GapEnd > offset {
+		k.gap, k.committedGapEnd = gap{offset, sum.GapEnd}, sum.GapEnd
+		k.safeGap = k.gap
+	}
+	sum.GapEnd = 0
 	k.sum, k.known = sum, true
 	if k.pollAt == nowhere {
 		k.pollAt = offset
@@ -103,18 +124,8 @@ func (s *assignments) tallyPolled(recs []pipeline.Raw, ends []partEnd) {
 		if k == nil || end.gen < k.gen {
 			continue
 		}
-		from, to := max(k.pollAt, p.delivered.markersTo), min(end.logStart, end.first)-1
-		if k.pollAt != nowhere && from <= to {
-			s.common.Log.Warn("Kafka has deleted offsets before the task could read them; the target may lack "+
-				"their records", "partition", end.tp.String(), "from", from, "to", to)
-		}
-		if end.first < k.pollAt {
-			// The client went back by itself: the partition is shorter than it was, and its
-			// offsets mean other records now.
-			p.plans = planState{truncated: max(p.plans.truncated, k.pollAt)}
-			k = newTally(k.assignment)
-			p.tally, p.delivered = k, delivered{}
-		}
+		s.checkPolled(p, end)
+		k = p.tally
 		k.mark(wasPolled, recs[end.from:end.to])
 		k.pollAt, k.known, end.tally = end.next, true, k
 	}
@@ -151,10 +162,11 @@ func (s *assignments) balanceAt(tp connectors.TopicPartition, k *tally, offset i
 		k.sum.Passed = s.common.Filter
 	}
 	if n := added.Missing(); n != 0 {
-		s.common.Metrics.Missing.Add(max(n, -n))
-		s.common.Log.Error("the account of a partition does not add up: this is a fault of Troupe's, please report it", "partition", tp.String(), "offset", offset, "missing", n)
+		s.common.ReportUnaccounted(tp.String(), n)
 	}
-	return k.sum
+	sum := k.sum
+	sum.GapEnd = s.gapEnd(k, offset)
+	return sum
 }
 
 // sendWithAccounts commits offsets with their accounts, or alone if the brokers have no room. The caller holds the

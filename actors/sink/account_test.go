@@ -208,7 +208,8 @@ func TestSinkAccountIsBounded(t *testing.T) {
 func TestSinkAccountOfAShorterPartition(t *testing.T) {
 	r := bookedRun(puts(takesAll))
 	defer r.run.Cancel()
-	r.assigned.continueTally(booked, balance{stats.Account{Since: 1, In: 900, Acknowledged: 900}, 900}, 900)
+	r.assigned.continueTally(booked,
+		balance{Account: stats.Account{Since: 1, In: 900, Acknowledged: 900}, UpTo: 900}, 900)
 	mustPut(t, r, polled(r, offsetsFrom(0, 10)))
 	if r.putter.commit(nil, true); counts(r) != (stats.Account{In: 10, Acknowledged: 10}) {
 		t.Errorf("the account is %+v", counts(r))

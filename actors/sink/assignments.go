@@ -20,6 +20,7 @@ type assignments struct {
 	pluginCounts, putCounts atomic.Bool
 
 	mu          sync.Mutex
+	reset       resetPolicy
 	partitions  map[connectors.TopicPartition]*assignedPartition
 	open        map[connectors.TopicPartition]*assignedPartition // the assignments that the plugin has open
 	newest      int64                                            // the number of the newest assignment

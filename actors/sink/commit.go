@@ -147,7 +147,7 @@ func (r *member) sendCommit(offsets map[string]map[int32]kgo.EpochOffset, sums m
 	s := r.assigned
 	ctx, cancel := context.WithTimeout(r.run.Context(), r.FlushTimeout)
 	defer cancel()
-	if r.turn.take(ctx) != nil {
+	if r.Losses.AwaitLosses(ctx) != nil || r.turn.take(ctx) != nil { // summing the accounts can find a loss
 		r.Metrics.CommitFails.Add(1)
 		return
 	}
@@ -189,6 +189,9 @@ func (r *member) sendCommit(offsets map[string]map[int32]kgo.EpochOffset, sums m
 			tp := connectors.TopicPartition{Topic: t, Partition: p}
 			if state := s.of(tp); state.assignment == numbers[tp] {
 				s.confirmCommit(state, eo.Offset)
+				if state.tally != nil {
+					state.tally.committedGapEnd = sums[tp].GapEnd
+				}
 				state.plans.least = 0 // the plugin may rewind again
 			}
 		}

@@ -64,7 +64,7 @@ func (r *consumeLoop) loop(parts *Parts) error {
 			r.member.client.AllowRebalance()
 			return nil
 		}
-		r.Positions.topics.observe(fs)
+		r.Positions.topics.observe(r.Losses, fs)
 		err := r.fetchErrors(fs)
 		if err == nil {
 			err = r.forward(parts, fs)
@@ -93,7 +93,7 @@ func (r *consumeLoop) forward(parts *Parts, fs kgo.Fetches) error {
 	for _, p := range polled {
 		if state := r.partitions[p.tp]; p.marker && !state.sought.pending() {
 			r.Metrics.Lag.SkipMarkers(p.tp, state.gen, p.next, p.end)
-			r.assigned.markersPolled(p.tp, p.next)
+			r.assigned.markersPolled(p.tp, p.logStart, p.next)
 		}
 	}
 	r.assigned.readUpTo(polled)

@@ -46,12 +46,16 @@ func (s *assignments) putting(b *pipeline.Batch, ends []partEnd) {
 }
 
 // markersPolled records that a poll has ended with transaction markers, before next. Its records are dispatched.
-func (s *assignments) markersPolled(tp connectors.TopicPartition, next int64) {
+func (s *assignments) markersPolled(tp connectors.TopicPartition, logStart, next int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.of(tp)
 	if p.seek.pending() || p.skip.active {
 		return
+	}
+	if k := p.tally; k != nil && k.pollAt != nowhere && k.pollAt < next {
+		s.checkDeleted(tp, k, min(logStart, next), 0)
+		k.gap.add(k.pollAt, next)
 	}
 	p.delivered.markersFrom, p.delivered.markersTo = nowhere, next
 	if p.consumed.known {

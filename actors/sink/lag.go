@@ -89,7 +89,8 @@ func (r *member) listEnds(ctx context.Context, parts []connectors.TopicPartition
 type polledEnd struct {
 	tp        connectors.TopicPartition
 	next, end int64 // after the last polled offset; the end of the partition
-	marker    bool  // the last polled offset is a marker
+	logStart  int64
+	marker    bool // the last polled offset is a marker
 }
 
 // takeMarkers removes transaction markers from a poll. It appends to out how far the poll got in each partition.
@@ -104,7 +105,8 @@ func takeMarkers(out []polledEnd, fs kgo.Fetches, readCommitted bool) []polledEn
 				}
 				last := p.Records[len(p.Records)-1]
 				out = append(out, polledEnd{tp: connectors.TopicPartition{Topic: t.Topic, Partition: p.Partition},
-					next: last.Offset + 1, end: kafkaclient.VisibleEnd(p, readCommitted), marker: last.Attrs.IsControl()})
+					next: last.Offset + 1, end: kafkaclient.VisibleEnd(p, readCommitted), marker: last.Attrs.IsControl(),
+					logStart: p.LogStartOffset})
 				p.Records = slices.DeleteFunc(p.Records, func(rec *kgo.Record) bool { return rec.Attrs.IsControl() })
 			}
 		}

@@ -68,6 +68,9 @@ func (r *member) join(parts *Parts) error {
 		}
 		return nil
 	}
+	r.assigned.mu.Lock()
+	r.assigned.reset = resetPolicyOf(client, parts)
+	r.assigned.mu.Unlock()
 	close(r.up)
 	return nil
 }

@@ -24,6 +24,7 @@ type monitor struct {
 	mute task.StallTimer // dead-letter records are not acknowledged
 
 	topics topicList
+	bounds boundsWatch
 }
 
 // checkWaits finds out what the sink waits for. It reports whether the task is idle.
@@ -46,6 +47,8 @@ func (r *monitor) checkWaits() bool {
 		return false // there is no client yet
 	}
 	r.checkEnds(parts)
+	unfinished := r.checkBounds(parts)
+	r.member.commitGaps()
 	none := r.assigned.none()
 	// A topic can be missing although partitions of others are here. That is asked for when
 	// the client has not seen the topic.
@@ -67,7 +70,8 @@ func (r *monitor) checkWaits() bool {
 	case r.idle.Moving():
 		r.run.Waits().Set(task.WaitKafka, "")
 	}
-	return r.run.Progress().Idle() && r.idle.Since().IsZero() && r.mute.Since().IsZero() && parts.Contact.Trouble(0) == ""
+	return !unfinished && r.run.Progress().Idle() && r.idle.Since().IsZero() &&
+		r.mute.Since().IsZero() && parts.Contact.Trouble(0) == ""
 }
 
 // unseen reports whether the client has not seen one of the topics.

@@ -157,7 +157,7 @@ func (r *putLoop) stopSkipping(parts []connectors.TopicPartition, kept map[conne
 		}
 	}
 	s.mu.Unlock()
-	r.requestSeeks(to, true)
+	r.requestSeeks(to, afterSkip)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for tp := range to { // also the partitions that were revoked meanwhile, which got no seek

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -291,6 +292,12 @@ func (r *member) beginAt(ctx context.Context, cl *kgo.Client, offsets map[string
 		if !stored {
 			sum = newBalance(c.Offset)
 		}
+		if end := committedGapEnd(c.Offset, metadata); end > c.Offset {
+			sum.GapEnd = end
+		}
+		if k := s.of(tp).tally; k != nil && k.gen == 0 {
+			k.chosen = strings.HasPrefix(metadata, accountTag) // see [ChosenMetadata]
+		}
 		at := kgo.EpochOffset{Epoch: c.LeaderEpoch, Offset: c.Offset}
 		if l, ok := r.Positions.get(tp); ok && l.witnesses(c.Offset, metadata) && l.position.Offset != c.Offset {
 			at, sum = l.position, l.sum
@@ -320,7 +327,7 @@ func (r *member) beginAt(ctx context.Context, cl *kgo.Client, offsets map[string
 		}
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
 		if !stored { // the brokers may have no room for an account, and the witness must get through
-			sum = balance{}
+			sum = balance{GapEnd: sum.GapEnd}
 		}
 		p.Partition, p.Offset, p.LeaderEpoch = tp.Partition, at.Offset, at.Epoch
 		p.Metadata = sum.metadataWithPlan(self, plan)

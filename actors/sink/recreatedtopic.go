@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // A client never takes a topic that was deleted and made again for the one that it
@@ -60,18 +61,31 @@ func (r *member) checkTopicIDs(ctx context.Context, parts map[connectors.TopicPa
 	}
 	ctx, cancel := context.WithTimeout(ctx, topicIDWait)
 	defer cancel()
+	for topic, id := range r.currentTopicIDs(ctx, topics) { // without them, the commit reports the outage
+		if r.Positions.topics.differs(topic, id) {
+			return fmt.Errorf("the topic %s was deleted and created again: %w", topic, kerr.UnknownTopicID)
+		}
+	}
+	return nil
+}
+
+// currentTopicIDs returns the ids of topics as a broker has them now, or nil if it does not respond.
+func (r *member) currentTopicIDs(ctx context.Context, topics []string) map[string][16]byte {
 	request := kmsg.NewPtrMetadataRequest()
 	for _, topic := range topics {
 		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
 	}
-	if response, err := request.RequestWith(ctx, r.client); err == nil { // else the commit reports the outage
-		for _, t := range response.Topics {
-			if t.Topic != nil && r.Positions.topics.differs(*t.Topic, t.TopicID) {
-				return fmt.Errorf("the topic %s was deleted and created again: %w", *t.Topic, kerr.UnknownTopicID)
-			}
+	response, err := request.RequestWith(ctx, r.client)
+	if err != nil {
+		return nil
+	}
+	ids := make(map[string][16]byte, len(topics))
+	for _, t := range response.Topics {
+		if t.Topic != nil {
+			ids[*t.Topic] = t.TopicID
 		}
 	}
-	return nil
+	return ids
 }
 
 // plannedTopics returns the topics of those partitions that have had a plan.
@@ -93,10 +107,37 @@ type topicIDs struct {
 	ids map[string][16]byte
 	// replaced has the topics whose id has changed, and for each the runs that were refused, by task number.
 	replaced map[string]map[int]*task.Run
+	// seen has every id of each topic since it first had records. A broker that lags can name an old id again.
+	seen map[string][][16]byte
+}
+
+// check reports a loss if a topic has a new id. A topic that has never had records has nothing to lose.
+func (t *topicIDs) check(losses *finding.Recorder, topic string, id [16]byte, hadRecords bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.checkLocked(losses, topic, id, hadRecords)
+}
+
+func (t *topicIDs) checkLocked(losses *finding.Recorder, topic string, id [16]byte, hadRecords bool) {
+	seen := t.seen[topic]
+	if id == [16]byte{} || slices.Contains(seen, id) || len(seen) == 0 && !hadRecords {
+		return
+	}
+	if t.seen == nil {
+		t.seen = make(map[string][][16]byte)
+	}
+	if t.seen[topic] = append(seen, id); len(seen) == 0 {
+		return
+	}
+	losses.ReportLoss(connectors.Finding{Code: finding.TopicRecreated, Subject: topic,
+		Message: "The topic " + topic + " was deleted and created again, so the destination may lack the deleted " +
+			"topic's last records.",
+		Cure: advice.Outside("Have the producer or source send those records again. If the destination must equal the " +
+			"new topic, empty it and reset the connector's offsets.")})
 }
 
 // observe records the ids in a poll. An error carries the id that the client knows, which may be outdated.
-func (t *topicIDs) observe(fetches kgo.Fetches) {
+func (t *topicIDs) observe(losses *finding.Recorder, fetches kgo.Fetches) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ids == nil {
@@ -105,6 +146,9 @@ func (t *topicIDs) observe(fetches kgo.Fetches) {
 	hasRecords := func(p kgo.FetchPartition) bool { return len(p.Records) > 0 }
 	for _, fetch := range fetches {
 		for _, topic := range fetch.Topics {
+			if slices.ContainsFunc(topic.Partitions, hasRecords) {
+				t.checkLocked(losses, topic.Topic, topic.TopicID, true)
+			}
 			switch id, known := t.ids[topic.Topic]; {
 			case topic.TopicID == id || topic.TopicID == [16]byte{}:
 			case !known:

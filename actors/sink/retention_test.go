@@ -1,50 +1,237 @@
 package sink_test
 
 import (
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupeio/troupe/actors/sink"
+	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
+	"github.com/troupeio/troupe/internal/testrig/tasktest"
 )
+
+// lossRun is a task with a recorder of its own, so a later run starts as if all losses were dismissed.
+type lossRun struct {
+	*planner
+	losses *finding.Recorder
+}
+
+func (r *planRig) startWithLosses(p *planner, edit func(*sink.Spec, *sink.Parts)) lossRun {
+	var keeper *finding.Keeper
+	run := lossRun{p, keeper.Recorder(connectors.TaskID{Connector: "c"}, slog.New(slog.DiscardHandler))}
+	r.start(p, "", func(s *sink.Spec, parts *sink.Parts) {
+		if s.Losses = run.losses; edit != nil {
+			edit(s, parts)
+		}
+	})
+	return run
+}
+
+func (p lossRun) found() string {
+	var words []string
+	for _, f := range p.losses.Losses() {
+		word := f.Code
+		if f.Offsets != nil {
+			word += fmt.Sprintf(" %d-%d=%d", f.Offsets.First, f.Offsets.Last, f.Count)
+		}
+		if !strings.HasPrefix(f.Subject, p.rig.tp.Topic) || !strings.Contains(f.Message, f.Subject) {
+			word += " with the subject " + f.Subject
+		}
+		words = append(words, word)
+	}
+	return strings.Join(words, ", ")
+}
+
+func (p lossRun) want(want string) {
+	p.rig.t.Helper()
+	if want != "" {
+		tasktest.Eventually(p.rig.t, "a loss", func() bool { return p.found() != "" })
+	}
+	if got := p.found(); got != want {
+		p.rig.t.Fatalf("the losses are %q, want %q", got, want)
+	}
+}
+
+func (r *planRig) setOffset(offset int64, metadata string) {
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: r.tp.Topic, At: offset, LeaderEpoch: -1, Metadata: metadata})
+	if err := r.admin.CommitAllOffsets(r.t.Context(), r.group, offsets); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (r *planRig) deleteBefore(offset int64) {
+	var start kadm.Offsets
+	start.AddOffset(r.tp.Topic, 0, offset, -1)
+	done, err := r.admin.DeleteRecords(r.t.Context(), start)
+	if err != nil || done.Error() != nil {
+		r.t.Fatal(err, done.Error())
+	}
+}
+
+// add appends n records, in a transaction if opts have a transactional id.
+func (r *planRig) add(n int, opts ...kgo.Opt) {
+	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(r.addrs...), kgo.DefaultProduceTopic(r.tp.Topic))...)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	defer cl.Close()
+	if len(opts) > 0 {
+		err = cl.BeginTransaction()
+	}
+	for ; n > 0 && err == nil; n-- {
+		err = cl.ProduceSync(r.t.Context(), kgo.StringRecord("0")).FirstErr()
+	}
+	if len(opts) > 0 && err == nil {
+		err = cl.EndTransaction(r.t.Context(), kgo.TryCommit)
+	}
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (r *planRig) awaitGapEnd(end int64) {
+	r.t.Helper()
+	tasktest.Eventually(r.t, "the commit of the gap", func() bool {
+		return strings.Contains(r.committed().Metadata, fmt.Sprintf(`"gapEnd":%d`, end))
+	})
+}
+
+// eachBroker runs a test on the fake broker and on Apache Kafka.
+func eachBroker(t *testing.T, name string, test func(r *planRig)) {
+	t.Run(name+"/kfake", func(t *testing.T) {
+		t.Parallel()
+		test(newPlanRig(t))
+	})
+	t.Run(name+"/kafka", func(t *testing.T) {
+		t.Parallel()
+		test(planRigOn(t, []string{kafkatest.Shared(t).Addr()}))
+	})
+}
 
 func TestDeletedRecordsAreReported(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		committed int64 // -1: none
-		warning   string
+		metadata  string
+		want      string
 	}{
-		"uncommitted records": {5, "from=5 to=11"},
-		"committed records":   {12, ""},
-		"a new connector":     {-1, ""},
+		"uncommitted records":   {5, "", "records_deleted 5-11=7"},
+		"committed records":     {12, "", ""},
+		"a new connector":       {-1, "", ""},
+		"a user's seek":         {0, sink.ChosenMetadata(0, 12), ""},
+		"after a user's seek":   {0, sink.ChosenMetadata(0, 9), "records_deleted 9-11=3"},
+		"a seek beyond the end": {50, sink.ChosenMetadata(50, 12), ""},
+		"a shorter log":         {50, "", "log_truncated 12-49=38"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			r := planRigOn(t, []string{kafkatest.Shared(t).Addr()})
-			var committed, start kadm.Offsets
+		eachBroker(t, name, func(r *planRig) {
+			r.opts = []kgo.Opt{kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
 			if c.committed >= 0 {
-				committed.AddOffset(r.tp.Topic, 0, c.committed, -1)
-				if err := r.admin.CommitAllOffsets(t.Context(), r.group, committed); err != nil {
-					t.Fatal(err)
-				}
+				r.setOffset(c.committed, c.metadata)
 			}
-			start.AddOffset(r.tp.Topic, 0, 12, -1)
-			if _, err := r.admin.DeleteRecords(t.Context(), start); err != nil {
-				t.Fatal(err)
-			}
-			var log strings.Builder
-			p := r.start(&planner{}, "", func(s *sink.Spec, _ *sink.Parts) {
-				s.Log = slog.New(slog.NewTextHandler(&log, nil))
-			})
+			r.deleteBefore(12)
+			p := r.startWithLosses(&planner{}, nil)
 			p.awaitPosition(20)
-			p.stop()
-			_, line, warned := strings.Cut(log.String(), "Kafka has deleted offsets")
-			if warned != (c.warning != "") || !strings.Contains(line, c.warning) {
-				t.Errorf("the log should have the warning %q:\n%s", c.warning, log.String())
-			}
+			p.want(c.want)
 		})
 	}
+}
+
+func TestLossWithoutAFollowingRecord(t *testing.T) {
+	t.Parallel()
+	earliest := []kgo.Opt{kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
+	// wantNoRepeat restarts the task, and lets it read a record at offset next.
+	wantNoRepeat := func(p lossRun, next int64) {
+		p.stop()
+		p.rig.opts = earliest
+		p.rig.add(1)
+		p = p.rig.startWithLosses(&planner{}, nil)
+		p.awaitPosition(next + 1)
+		p.want("")
+	}
+	eachBroker(t, "earliest", func(r *planRig) {
+		r.opts = earliest
+		r.setOffset(5, "")
+		r.deleteBefore(20)
+		p := r.startWithLosses(&planner{}, nil)
+		p.want("records_deleted 5-19=15")
+		r.awaitGapEnd(20)
+		wantNoRepeat(p, 20)
+	})
+	eachBroker(t, "latest", func(r *planRig) {
+		r.opts = []kgo.Opt{kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())}
+		r.setOffset(5, "")
+		r.deleteBefore(12)
+		r.startWithLosses(&planner{}, nil).want("records_deleted 5-19=15")
+	})
+	eachBroker(t, "none", func(r *planRig) {
+		r.opts = []kgo.Opt{kgo.ConsumeResetOffset(kgo.NoResetOffset())}
+		r.setOffset(5, "")
+		r.deleteBefore(12)
+		p := r.startWithLosses(&planner{}, func(_ *sink.Spec, p *sink.Parts) { p.NoReset = true })
+		p.want("records_deleted 5-11=7")
+	})
+	eachBroker(t, "a shorter log", func(r *planRig) {
+		r.opts = earliest
+		r.setOffset(50, "")
+		r.deleteBefore(20)
+		p := r.startWithLosses(&planner{}, nil)
+		p.want("log_truncated 20-49=30")
+		tasktest.Eventually(r.t, "the new offset", func() bool { return r.committed().At == 20 })
+		wantNoRepeat(p, 20)
+	})
+	eachBroker(t, "only a marker", func(r *planRig) {
+		r.opts = earliest
+		r.add(2, kgo.TransactionalID(r.group))
+		p := r.startWithLosses(&planner{}, nil)
+		p.awaitPosition(23)
+		p.safe.Store(22)
+		r.awaitGapEnd(23)
+		p.want("")
+		p.stop()
+		r.deleteBefore(23)
+		wantNoRepeat(p, 23)
+	})
+}
+
+func TestRecordsDeletedWhileTheTaskRuns(t *testing.T) {
+	t.Parallel()
+	eachBroker(t, "the plugin pauses", func(r *planRig) {
+		r.opts = []kgo.Opt{kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
+		p := r.startWithLosses(&planner{onPut: func(p *planner, records []data.Record) {
+			if len(records) > 0 && records[len(records)-1].OriginalOffset == 19 {
+				p.context().Pause(r.tp)
+			}
+		}}, nil)
+		p.awaitPosition(20)
+		r.add(5)
+		r.deleteBefore(23)
+		p.context().Resume(r.tp)
+		p.want("records_deleted 20-22=3")
+	})
+}
+
+func TestRecreatedTopicIsReported(t *testing.T) {
+	t.Parallel()
+	eachBroker(t, "between two runs", func(r *planRig) {
+		positions := &sink.Positions{}
+		share := func(s *sink.Spec, _ *sink.Parts) { s.Positions = positions }
+		p := r.startWithLosses(&planner{}, share)
+		p.awaitPosition(20)
+		p.want("")
+		r.recreate(p.stop)
+		for _, want := range []string{"topic_recreated", ""} {
+			p = r.startWithLosses(&planner{}, share)
+			p.awaitPosition(3)
+			p.want(want)
+			p.stop()
+		}
+	})
 }

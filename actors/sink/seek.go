@@ -24,7 +24,7 @@ func (r *putLoop) rewind() {
 	}
 	to := r.rewinds
 	r.rewinds = nil
-	r.seek(to)
+	r.requestSeeks(to, byPlugin)
 	if r.parts.Load().keeper() == nil {
 		return
 	}
@@ -41,11 +41,20 @@ func (r *putLoop) rewind() {
 
 // seek has partitions read on from other offsets. The consume loop moves the
 // client; records that it polled before are dropped when they come.
-func (r *putLoop) seek(to map[connectors.TopicPartition]int64) { r.requestSeeks(to, false) }
+func (r *putLoop) seek(to map[connectors.TopicPartition]int64) { r.requestSeeks(to, byWorker) }
 
-// requestSeeks implements seek. With endSkip it also stops skipping each partition, under the same lock: otherwise
+// seekOrigin is the reason for a seek.
+type seekOrigin int
+
+const (
+	byWorker seekOrigin = iota
+	byPlugin
+	afterSkip
+)
+
+// requestSeeks implements seek. With afterSkip it also stops skipping each partition, under the same lock: otherwise
 // the consume loop could carry out the seek and skip the records that follow it, which nothing would fetch again.
-func (r *putLoop) requestSeeks(to map[connectors.TopicPartition]int64, endSkip bool) {
+func (r *putLoop) requestSeeks(to map[connectors.TopicPartition]int64, origin seekOrigin) {
 	s := r.assigned
 	any := false
 	for tp, off := range to {
@@ -63,10 +72,11 @@ func (r *putLoop) requestSeeks(to map[connectors.TopicPartition]int64, endSkip b
 		p.delivered = delivered{position: knownOffset(off)}
 		if p.tally.assignment == o.assignment {
 			p.tally.seek(off, r.seekSeq)
+			p.tally.chosen = origin == byPlugin && off == 0
 		}
 		s.setConsumed(p, consumedRange{from: off, to: off, known: true})
 		p.seek = seek{gen: r.seekSeq, assignment: o.assignment, offset: off}
-		if endSkip {
+		if origin == afterSkip {
 			p.skip = skip{}
 		}
 		s.seeking.Store(true)

@@ -107,7 +107,8 @@ func (r *consumeLoop) fetchErrors(fs kgo.Fetches) error {
 		var large *kgo.ErrDecompressTooLarge
 		switch {
 		case errors.As(err, &dataLoss):
-			r.Log.Warn("records were deleted before they were read; going on from where the client was put", "topic", topic, "partition", p, "err", err)
+			tp := connectors.TopicPartition{Topic: topic, Partition: p}
+			r.Losses.ReportLoss(truncation(tp, dataLoss.ConsumedTo, dataLoss.ResetTo))
 			return
 		case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.SaslAuthenticationFailed),
 			errors.Is(err, kerr.InvalidTopicException):
@@ -121,6 +122,7 @@ func (r *consumeLoop) fetchErrors(fs kgo.Fetches) error {
 			fatal = &connectors.Error{JavaClass: "org.apache.kafka.clients.consumer.NoOffsetForPartitionException", Class: connectors.Configuration, Msg: undefined.Error()}
 			return
 		case errors.Is(err, kerr.OffsetOutOfRange): // the client mends it unless auto.offset.reset=none
+			r.member.reportOutOfRange(connectors.TopicPartition{Topic: topic, Partition: p})
 			at, ok := r.member.client.UncommittedOffsets()[topic][p]
 			if !ok {
 				at.Offset = r.member.groupOffsets()[connectors.TopicPartition{Topic: topic, Partition: p}]

@@ -19,7 +19,7 @@ func TestSkippingEndsWithTheSeek(t *testing.T) {
 	r.putter.open[tp] = &openPartition{assignment: r.assigned.add([]connectors.TopicPartition{tp})[0]}
 	r.assigned.of(tp).skip = skip{active: true, first: nowhere}
 
-	r.putter.requestSeeks(map[connectors.TopicPartition]int64{tp: 7}, true)
+	r.putter.requestSeeks(map[connectors.TopicPartition]int64{tp: 7}, afterSkip)
 
 	if p := r.assigned.of(tp); !p.seek.pending() || p.seek.offset != 7 || p.skip.active {
 		t.Errorf("seek %+v and skip %+v, want a pending seek to 7 and no skipping", p.seek, p.skip)

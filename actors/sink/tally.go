@@ -29,20 +29,31 @@ type tally struct {
 	gen        int64 // the last seek: what was polled before it is dropped
 	// Where the two loops continue; nowhere until that is known.
 	pollAt, putAt int64
+	// chosen reports whether a user has set pollAt, or the plugin has asked for offset 0. It may be out of range.
+	chosen bool
+
+	gap, safeGap    gap            // the newest, and the newest whose loss is stored
+	committedGapEnd int64          // as the group has it
+	restartAt       optionalOffset // after a truncation, until it is committed
 }
 
 const nowhere = -1
+
+// wantsStart reports whether the plugin has asked to read from the start of the log, wherever that is.
+func (k *tally) wantsStart() bool { return k.chosen && k.gen > 0 && k.pollAt == 0 }
 
 // balance is the account of the offsets before UpTo. UpTo never goes back, so that records which
 // come again are not counted again.
 type balance struct {
 	stats.Account
 	UpTo int64 `json:"upTo"`
+	// GapEnd is the end of the [gap] that contains the committed offset, or 0.
+	GapEnd int64 `json:"gapEnd,omitempty"`
 }
 
 // newBalance begins an account now, at an offset.
 func newBalance(offset int64) balance {
-	return balance{stats.Account{Since: time.Now().UnixMilli()}, offset}
+	return balance{Account: stats.Account{Since: time.Now().UnixMilli()}, UpTo: offset}
 }
 
 // jump is a range of offsets that the plugin has asked not to be given.
@@ -175,7 +186,7 @@ func (k *tally) seek(to, gen int64) {
 	} else if to > keep {
 		k.jumps = append(k.jumps, jump{keep, to})
 	}
-	k.gen, k.pollAt, k.putAt = gen, to, to
+	k.gen, k.pollAt, k.putAt, k.chosen = gen, to, to, false
 }
 
 // sumUp moves the marks before an offset into the sum, and returns what it has added.

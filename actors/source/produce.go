@@ -214,8 +214,7 @@ func (r *sourceRun) retire(f *inflight) {
 	b := f.batch
 	f.close()
 	if n := r.ledger.missing.Swap(0); n != 0 {
-		r.Metrics.Missing.Add(n)
-		r.Log.Error("the account of a batch does not add up: this is a fault of Troupe's, please report it", "records", f.n, "missing", n)
+		r.ReportUnaccounted("task "+r.ID.String(), n)
 	}
 	r.pool.Offsets.Put(f.offsets)
 	if f.slab != nil && !f.slab.failed {

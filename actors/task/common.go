@@ -92,6 +92,15 @@ func (c *Common) call(
 	return err
 }
 
+// ReportUnaccounted reports that the account of a subject's records is off by n.
+func (c *Common) ReportUnaccounted(subject string, n int64) {
+	n = max(n, -n)
+	c.Metrics.Missing.Add(n)
+	c.Losses.ReportLoss(connectors.Finding{Code: finding.RecordsUnaccounted, Subject: subject, Count: n,
+		Message: "The account of " + subject + " does not add up, so records may have been lost within Troupe.",
+		Cure:    advice.Outside("Compare the destination with its source, and report this as a fault of Troupe.")})
+}
+
 // Release calls f, which closes the task's transforms and converters, and logs its failure. f may be nil.
 func (c *Common) Release(f func(context.Context) error) {
 	if f == nil {

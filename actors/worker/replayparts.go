@@ -7,7 +7,6 @@ import (
 	"github.com/troupeio/troupe/actors/deadletter"
 	"github.com/troupeio/troupe/actors/flow"
 	"github.com/troupeio/troupe/actors/kafkaclient"
-	"github.com/troupeio/troupe/actors/pipeline"
 	"github.com/troupeio/troupe/actors/sink"
 	"github.com/troupeio/troupe/actors/source"
 	"github.com/troupeio/troupe/actors/stats"
@@ -104,6 +103,7 @@ func (b *builder) sourceLetters(ctx context.Context, p *parts) (*deadletter.Writ
 	if err != nil && ctx.Err() == nil && kafkaclient.ClassOf(err) != connectors.Transient {
 		// Kafka Connect ignores the setting, so there are connectors that have it and run.
 		b.common.Log.Warn("records that this source leaves out are not kept: the dead letter queue can't be used", "topic", queue.Topic, "err", err)
+		p.errors.UnusableQueue = queue.Topic
 		return nil, nil
 	}
 	if err != nil {
@@ -114,6 +114,6 @@ func (b *builder) sourceLetters(ctx context.Context, p *parts) (*deadletter.Writ
 		return nil, err
 	}
 	dlq.Source.CanReadTyped = b.w.CanReadTypedLetters
-	p.errors.Reporters = append([]pipeline.Reporter{dlq}, p.errors.Reporters...)
+	dlq.Attach(p.errors)
 	return dlq, nil
 }

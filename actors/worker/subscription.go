@@ -10,15 +10,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupeio/troupe/actors/stats"
+	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/codec/javaregex"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/commonconfig"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/seldom"
 )
 
 // subscription makes the options for topics or topics.regex. watch is not nil when
 // topics are to be added while the client runs.
-func subscription(s commonconfig.Settings, excludeInternal bool, log *slog.Logger) (opts []kgo.Opt, watch func(context.Context, *kgo.Client) error, err error) {
+func subscription(s commonconfig.Settings, excludeInternal bool, c *task.Common) (
+	opts []kgo.Opt, watch func(context.Context, *kgo.Client) error, err error) {
 	topics, regex := s.Topics, s.TopicsRegex
 	switch {
 	case len(topics) > 0 && regex != "":
@@ -38,7 +43,8 @@ func subscription(s commonconfig.Settings, excludeInternal bool, log *slog.Logge
 	if _, err := regexp.Compile(full); err == nil && excludeInternal {
 		return []kgo.Opt{kgo.ConsumeRegex(), kgo.ConsumeTopics(full)}, nil, nil
 	}
-	w := &topicWatch{pattern: pattern, excludeInternal: excludeInternal, log: log, have: make(map[string]bool)}
+	w := &topicWatch{pattern: pattern, excludeInternal: excludeInternal, log: c.Log, metrics: c.Metrics,
+		have: make(map[string]bool)}
 	return nil, w.run, nil
 }
 
@@ -48,6 +54,7 @@ type topicWatch struct {
 	pattern         *javaregex.Pattern
 	excludeInternal bool
 	log             *slog.Logger
+	metrics         *stats.Metrics
 	have            map[string]bool
 }
 
@@ -79,18 +86,24 @@ func (w *topicWatch) add(ctx context.Context, client *kgo.Client) error {
 		return err
 	}
 	var found []string
+	var risks []connectors.Finding
 	for name, d := range topics {
 		if d.Err != nil || d.IsInternal && w.excludeInternal || w.have[name] {
 			continue
 		}
 		ok, err := w.pattern.Match(name)
 		if err != nil {
-			w.log.Warn("topics.regex takes too long for a topic, which is left out", "topic", name, "err", err)
+			risks = append(risks, connectors.Finding{Code: finding.TopicUnmatched, Subject: name,
+				Message: "Matching topics.regex against " + name + " takes too long, so the topic is not read.",
+				Cure:    advice.Edit("Simplify topics.regex: avoid nested repetitions.", "topics.regex")})
 		}
 		if ok {
 			found = append(found, name)
 			w.have[name] = true
 		}
+	}
+	if published := w.metrics.Published.Load(); published != nil {
+		published.Risks.Set(w.log, finding.TopicUnmatched, risks)
 	}
 	if len(found) > 0 {
 		slices.Sort(found)

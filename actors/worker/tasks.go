@@ -184,7 +184,8 @@ func configurationError(what string, err error) error {
 // errorHandling applies the errors.* settings.
 func (b *builder) errorHandling(s commonconfig.Errors) *pipeline.Errors {
 	e := &pipeline.Errors{Counters: &b.info.Metrics.Counters, Heard: b.info.History.RecordFailed,
-		RetryTimeout: s.RetryTimeout, RetryDelayMax: s.RetryDelayMax, TolerateAll: s.TolerateAll}
+		RetryTimeout: s.RetryTimeout, RetryDelayMax: s.RetryDelayMax, TolerateAll: s.TolerateAll,
+		Losses: b.common.Losses}
 	if s.Log {
 		e.Reporters = append(e.Reporters, &pipeline.LogReporter{Log: b.common.Log, Task: b.id, Counters: e.Counters,
 			Messages: s.LogMessages})
@@ -475,7 +476,7 @@ func (b *builder) sink(ctx context.Context) (_ *sink.Parts, err error) {
 		return nil, configurationError("configuring the consumer", err)
 	}
 	res.Report.Log(ctx, b.common.Log)
-	what, watch, err := subscription(p.settings, res.Settings.ExcludeInternalTopics, b.common.Log)
+	what, watch, err := subscription(p.settings, res.Settings.ExcludeInternalTopics, &b.common)
 	if err != nil {
 		return nil, err
 	}
@@ -503,7 +504,7 @@ func (b *builder) sink(ctx context.Context) (_ *sink.Parts, err error) {
 		if out.DLQ, err = b.deadLetters(ctx, p, p.settings.DeadLetters); err != nil {
 			return nil, err
 		}
-		p.errors.Reporters = append([]pipeline.Reporter{out.DLQ}, p.errors.Reporters...)
+		out.DLQ.Attach(p.errors)
 	}
 	if out.DLQ != nil || p.settings.Errors.Log {
 		names := &PartNames{Transforms: map[string]PluginName{}, Predicates: map[string]PluginName{}}

@@ -118,6 +118,7 @@ func (f *Facts) reasons(findings []finding.Entry) []cluster.Reason {
 	for _, task := range f.unitNumbers() {
 		add(f.unit(task))
 	}
+	var skipping *cluster.Reason
 	if f.Target == connectors.Started {
 		if !slices.ContainsFunc(out, func(r cluster.Reason) bool { return r.Task == nil }) {
 			add(f.taskConfigs())
@@ -125,10 +126,11 @@ func (f *Facts) reasons(findings []finding.Entry) []cluster.Reason {
 		if len(out) == 0 {
 			add(f.withoutPartitions())
 		}
-		add(f.skipping())
+		skipping = f.skipping(findings)
+		add(skipping)
 		add(f.filtering())
 	}
-	add(incomplete(findings))
+	add(incomplete(findings, skipping))
 	slices.SortStableFunc(out, func(a, b cluster.Reason) int { return rank(a.Health) - rank(b.Health) })
 	return out
 }

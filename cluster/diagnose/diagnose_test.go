@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/cluster/store"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 var now = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -286,8 +287,16 @@ func TestExplain(t *testing.T) {
 			advice.Advice{Cause: advice.Throttled, Cures: []advice.Cure{advice.Outside("Raise its limit.")}})},
 			"WAITING WAITING throttled connector", "h responded 429", "Raise its limit."},
 
-		{"skips without a queue", []change{failure(skipped), config("errors.tolerance", "all")},
+		{"an earlier release skips without a queue", []change{failure(skipped), config("errors.tolerance", "all")},
 			"RUNNING SKIPPING bad_record value.converter edit,set", "30 records were skipped: not JSON.", queueTopic},
+		{"skips are a loss", []change{failure(skipped), config("errors.tolerance", "all"),
+			func(f *Facts, _ *cluster.TaskReport) {
+				f.Losses = []finding.Entry{finding.NewEntry(finding.Loss,
+					connectors.Finding{Code: finding.RecordsSkipped, Message: "Records were skipped."})}
+			}}, "RUNNING INCOMPLETE data_loss value.converter edit,set,dismiss",
+			"Records were skipped. (and 1", queueTopic},
+		{"the loss was dismissed", []change{failure(skipped), config("errors.tolerance", "all"),
+			func(_ *Facts, r *cluster.TaskReport) { r.Written = new(int64) }}, "RUNNING RUNNING none", "It runs", ""},
 		{"skipped long ago", []change{failure(longAgo)}, "RUNNING RUNNING none", "It runs and is caught up", ""},
 		{"records await replay", []change{failure(skipped), letters(DeadLetters{Count: 5, At: now})},
 			"RUNNING SKIPPING bad_record value.converter edit,replay", "5 dead-letter records await replay: not JSON", ""},

@@ -19,7 +19,8 @@ func (f *Facts) findings(further ...finding.Entry) []finding.Entry {
 }
 
 // incomplete returns the reason for a connector that has lost or changed data, or nil. It names the oldest loss.
-func incomplete(findings []finding.Entry) *cluster.Reason {
+// skipping is the reason for recently skipped records, or nil.
+func incomplete(findings []finding.Entry, skipping *cluster.Reason) *cluster.Reason {
 	losses := slices.DeleteFunc(slices.Clone(findings), func(e finding.Entry) bool { return e.Kind != finding.Loss })
 	if len(losses) == 0 {
 		return nil
@@ -30,10 +31,14 @@ func incomplete(findings []finding.Entry) *cluster.Reason {
 	if len(losses) > 1 {
 		r.What += fmt.Sprintf(" The connector has %d losses in all.", len(losses))
 	}
-	if first.Cure.Text != "" {
+	if isSkipLoss(first) && skipping != nil { // its cures are based on the error, which a finding cannot keep
+		r.Stage, r.Cures = skipping.Stage, slices.Clone(skipping.Cures)
+	} else if first.Cure.Text != "" {
 		r.Cures = append(r.Cures, first.Cure)
 	}
 	r.Cures = append(r.Cures, advice.Cure{Action: advice.ActionDismiss, Finding: first.ID,
 		Text: "Once the data is repaired, or if it is not needed, dismiss the finding."})
 	return r
 }
+
+func isSkipLoss(e finding.Entry) bool { return e.Code == finding.RecordsSkipped }

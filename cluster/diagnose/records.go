@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 const (
@@ -34,11 +35,13 @@ func (f *Facts) lastSkip() (last *cluster.FailureReport, task *cluster.TaskRepor
 }
 
 // skipping explains records that await replay, or that were skipped recently and are not known to be replayed.
-func (f *Facts) skipping() *cluster.Reason {
+func (f *Facts) skipping(findings []finding.Entry) *cluster.Reason {
 	last, task := f.lastSkip()
 	letters, sum := f.DeadLetters, f.totals()
 	replay := advice.Cure{Action: advice.ActionReplay,
 		Text: "When the cause is fixed, replay the dead-letter records. Those that fail again stay in the queue."}
+	// A source whose queue is unusable runs without it. A sink fails instead, so its queue is only not counted yet.
+	queued := f.config().common().DeadLetters.Topic != "" && f.Kind == string(connectors.SinkKind)
 	var r *cluster.Reason
 	switch {
 	case letters != nil && letters.Count > 0:
@@ -61,6 +64,8 @@ func (f *Facts) skipping() *cluster.Reason {
 		r.What = strings.TrimSuffix(count+" replay: "+r.What, ": ")
 	case last == nil:
 		return nil
+	case letters == nil && !queued && task.Written != nil && !slices.ContainsFunc(findings, isSkipLoss):
+		return nil // the loss was dismissed; a node of an earlier release reports neither Written nor losses
 	case letters != nil && letters.At.Sub(last.At) >= QueueDelay && sum.unqueued == 0:
 		return nil
 	default:

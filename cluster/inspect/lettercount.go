@@ -1,8 +1,10 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +14,9 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/diagnose"
 	"github.com/troupeio/troupe/cluster/store"
+	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 const (
@@ -32,7 +37,8 @@ type letterCount struct {
 	queue   string // the setting, unresolved
 	config  int64  // the offset of the configuration
 	settled letterSet
-	read    int // the records that the count has read
+	waiting letterSet // the counted records
+	read    int       // the records that the count has read
 }
 
 // outdated reports whether the queue must be read again, apart from replays.
@@ -60,7 +66,7 @@ func (in *Inspector) countLetters(s *store.Snapshot, name string, reports []clus
 		return age >= replayCheck && (last.Count > 0 || last.outdated(config, lastSkip))
 	}
 	return in.letterCounts.refresh(name, due, func(ctx context.Context, last letterCount) (letterCount, error) {
-		next := letterCount{queue: queue, config: config}
+		next := letterCount{queue: queue, config: config, waiting: letterSet{}}
 		next.At = time.Now()
 		marks, err := in.letterMarks(ctx, name)
 		if err != nil {
@@ -71,15 +77,16 @@ func (in *Inspector) countLetters(s *store.Snapshot, name string, reports []clus
 			last.Discarded = next.Discarded
 			return last, nil
 		}
-		if err = in.readQueue(ctx, name, &next); err != nil {
+		if err = in.readQueue(ctx, name, last, &next); err != nil {
 			in.o.Log.Debug("counting dead-letter records failed", "connector", name, "err", err)
 		}
 		return next, err
 	})
 }
 
-// readQueue counts the records that a replay of the whole queue would take.
-func (in *Inspector) readQueue(ctx context.Context, name string, c *letterCount) error {
+// readQueue counts the records that a replay of the whole queue would take, and reports those that Kafka has deleted
+// since the last count.
+func (in *Inspector) readQueue(ctx context.Context, name string, last letterCount, c *letterCount) error {
 	config, err := in.queueOf(ctx, name)
 	if err != nil {
 		return err
@@ -90,6 +97,7 @@ func (in *Inspector) readQueue(ctx context.Context, name string, c *letterCount)
 		c.read++
 		nameless := l.Note.Connector == "" && (shared || l.Note.Topic == "")
 		if ownLetter(l, name) && !nameless && !c.settled.has(l) {
+			c.waiting.add(queuePart{l.Queue, l.Partition}, span{l.Offset, l.Offset})
 			if c.Count++; l.Note.At >= newest.At {
 				newest = l.Note
 			}
@@ -99,9 +107,15 @@ func (in *Inspector) readQueue(ctx context.Context, name string, c *letterCount)
 		}
 		return false // an empty page makes the reader continue up to its limit
 	}
-	_, more, _, err := in.readPage(ctx, name, config, deadletter.Page{Limit: 1, Wanted: count})
+	_, more, q, err := in.readPage(ctx, name, config, deadletter.Page{Limit: 1, Wanted: count})
 	if err != nil {
 		return in.o.Plugins.HideSecrets(err)
+	}
+	if last.queue == c.queue {
+		for _, f := range deletedLetters(last.waiting, c.settled, q) {
+			in.o.Findings.Recorder(connectors.TaskID{Connector: name, Task: -1}, in.o.Log.With("connector", name)).
+				ReportLoss(f)
+		}
 	}
 	c.Capped = more != nil && c.Count > 0
 	message, _, _ := strings.Cut(in.o.Plugins.Resolver.Hide(newest.Message), "\n")
@@ -112,6 +126,33 @@ func (in *Inspector) readQueue(ctx context.Context, name string, c *letterCount)
 		c.Newest.First = c.Newest.At
 	}
 	return nil
+}
+
+// deletedLetters returns the losses for the records in waiting that are neither settled nor in the queue now.
+func deletedLetters(waiting, settled letterSet, q *deadletter.Queue) (losses []connectors.Finding) {
+	for p, offsets := range waiting {
+		if !strings.HasPrefix(p.queue, q.Topic+"/") {
+			continue // a reference in the setting names another topic now
+		}
+		start := q.Starts[p.partition]
+		if p.queue != q.ID { // the topic was deleted
+			start = math.MaxInt64
+		}
+		subject := connectors.TopicPartition{Topic: q.Topic, Partition: p.partition}.String()
+		f := connectors.Finding{Code: finding.DeadLettersDeleted, Subject: subject,
+			Message: "Kafka deleted dead-letter records of " + subject + " before they were replayed.",
+			Cure:    advice.Outside("Have the records read or sent again, and raise retention.ms of " + q.Topic + ".")}
+		for _, r := range offsets {
+			for _, gone := range settled[p].gaps(r.from, min(r.to+1, start)) {
+				f.Offsets = cmp.Or(f.Offsets, &connectors.OffsetRange{First: gone[0]})
+				f.Offsets.Last, f.Count = gone[1]-1, f.Count+gone[1]-gone[0]
+			}
+		}
+		if f.Count > 0 {
+			losses = append(losses, f)
+		}
+	}
+	return losses
 }
 
 // countedLetters returns the last count of a connector's present queue, or nil.

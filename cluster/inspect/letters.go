@@ -37,12 +37,12 @@ func (in *Inspector) Letters(ctx context.Context, name string, q cluster.LetterQ
 			(q.Task == nil || l.Note.Connector != "" && l.Note.Task == *q.Task) &&
 			(q.Stage == "" || strings.EqualFold(l.Note.Stage, q.Stage))
 	}
-	list, next, end, err := in.readPage(ctx, name, config, page)
+	list, next, queue, err := in.readPage(ctx, name, config, page)
 	if err != nil {
 		return cluster.Letters{}, cluster.Errorf(500, "Failed to read the dead letters of connector %s: %v", name,
 			in.o.Plugins.HideSecrets(err))
 	}
-	out := cluster.Letters{Name: name, Topic: queueOf(config), Letters: []cluster.Letter{}, End: end}
+	out := cluster.Letters{Name: name, Topic: queueOf(config), Letters: []cluster.Letter{}, End: formatEnd(queue)}
 	printer := preview.Printer{Hide: in.o.Plugins.Resolver.Hide,
 		Text: commonconfig.Parse(config).DeadLetters.PreviewText}
 	previews := in.o.Local.Previews(config)
@@ -68,16 +68,16 @@ func (in *Inspector) Letters(ctx context.Context, name string, q cluster.LetterQ
 	return out, nil
 }
 
-// readPage reads a page of a connector's queue. end is [cluster.Letters.End].
+// readPage reads a page of a connector's queue. It also returns the queue, which is closed.
 func (in *Inspector) readPage(ctx context.Context, name string, config map[string]string, p deadletter.Page) (
-	list []*deadletter.Letter, next map[int32]int64, end string, err error) {
-	q, err := in.o.Local.OpenQueue(ctx, name, config)
+	list []*deadletter.Letter, next map[int32]int64, q *deadletter.Queue, err error) {
+	q, err = in.o.Local.OpenQueue(ctx, name, config)
 	if err != nil {
-		return nil, nil, "", err
+		return nil, nil, nil, err
 	}
 	defer q.Close()
 	list, next, err = q.Page(ctx, p)
-	return list, next, formatEnd(q), err
+	return list, next, q, err
 }
 
 // queueOf returns the configuration, resolved, of a connector that has a dead letter queue.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupeio/troupe/actors/sink"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
@@ -66,9 +67,20 @@ func AlterGroupOffsets(ctx context.Context, adm *kadm.Client, group string, offs
 	if len(offsets) == 0 {
 		return nil
 	}
+	var topics kadm.TopicsSet
+	for tp := range offsets {
+		topics.Add(tp.Topic, tp.Partition)
+	}
+	starts, _ := adm.ListStartOffsets(ctx, topics.Topics()...) // the commit reports an outage or an unknown topic
+	ends, _ := adm.ListEndOffsets(ctx, topics.Topics()...)
 	var os kadm.Offsets
 	for tp, at := range offsets {
-		os.AddOffset(tp.Topic, tp.Partition, at, -1)
+		start, _ := starts.Lookup(tp.Topic, tp.Partition)
+		o := kadm.Offset{Topic: tp.Topic, Partition: tp.Partition, At: at, LeaderEpoch: -1}
+		if end, _ := ends.Lookup(tp.Topic, tp.Partition); at < start.Offset || at > end.Offset {
+			o.Metadata = sink.ChosenMetadata(at, start.Offset)
+		}
+		os.Add(o)
 	}
 	got, err := adm.CommitOffsets(ctx, group, os)
 	if err == nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupeio/troupe/actors/sink"
 	"github.com/troupeio/troupe/connectors"
 )
 
@@ -35,11 +36,15 @@ func TestGroupOffsets(t *testing.T) {
 	must(t, ResetGroup(ctx, adm, "connect-s"))
 	must(t, DeleteGroupOffsets(ctx, adm, "connect-s", []connectors.TopicPartition{tp("t", 0)}))
 	must(t, AlterGroupOffsets(ctx, adm, "connect-s", map[connectors.TopicPartition]int64{tp("u", 2): 1000, tp("t", 0): 7, tp("t", 1): 8}))
-	if got := list(); got != "[{t-0 7 } {t-1 8 } {u-2 1000 }]" {
+	beyondEnd := func(partition string, at int64) string {
+		return fmt.Sprintf("{%s %d %s}", partition, at, sink.ChosenMetadata(at, 0))
+	}
+	rest := beyondEnd("t-1", 8) + " " + beyondEnd("u-2", 1000) + "]"
+	if got := list(); got != "["+beyondEnd("t-0", 7)+" "+rest {
 		t.Errorf("after altering: %s", got)
 	}
 	must(t, DeleteGroupOffsets(ctx, adm, "connect-s", []connectors.TopicPartition{tp("t", 0), tp("t", 2)}))
-	if got := list(); got != "[{t-1 8 } {u-2 1000 }]" {
+	if got := list(); got != "["+rest {
 		t.Errorf("after deleting: %s", got)
 	}
 	if err := AlterGroupOffsets(ctx, adm, "connect-s", map[connectors.TopicPartition]int64{tp("none", 0): 1}); !errors.Is(err, ErrGroupRefused) || !errors.Is(err, kerr.UnknownTopicOrPartition) {

@@ -9,7 +9,15 @@ const (
 )
 
 // The codes that the engine raises for sinks and sources.
-const ()
+const (
+	RecordsDeleted     = "records_deleted"
+	LogTruncated       = "log_truncated"
+	TopicRecreated     = "topic_recreated"
+	TopicUnmatched     = "topic_unmatched"
+	RecordsSkipped     = "records_skipped"
+	DeadLettersDeleted = "dead_letters_deleted"
+	RecordsUnaccounted = "records_unaccounted"
+)
 
 // The codes of converters and transforms.
 const (

@@ -3,6 +3,8 @@ package cluster
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
@@ -41,6 +43,7 @@ func TestRollingUpgrade(t *testing.T) {
 	if leader.Build != old {
 		t.Fatalf("%s leads among two old nodes that were there before it", leader)
 	}
+	loser := storeFinding(c)
 	if leader = restart(leader, ""); leader.Build == old {
 		leader = restart(leader, old) // the last old node hands over to a new one
 	}
@@ -53,8 +56,25 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 	}
 	c.WaitBalanced(len(load.All))
+	c.Nodes[0].Put(loser, harness.FileSource(loser, filepath.Join(t.TempDir(), "in"), loser))
+	got := c.Nodes[0].Request(200, "GET", harness.ConnectorPath(loser)+"/explain", nil)
+	if !strings.Contains(got, `"lost_rows"`) {
+		t.Errorf("the finding has not outlasted the upgrade: %s", got)
+	}
 	lines, again := load.Finish()
 	t.Logf("%d lines, %d of them came more than once", lines, again)
+}
+
+// storeFinding stores a loss through a new node, which the old nodes then read. It returns the deleted connector.
+func storeFinding(c *harness.Cluster) string {
+	c.T.Helper()
+	n := c.Nodes[slices.IndexFunc(c.Nodes, func(n *harness.Node) bool { return n.Build == "" })]
+	name := harness.Unique("lossy")
+	n.Put(name, harness.FileSource(name, filepath.Join(c.T.TempDir(), "in"), name))
+	n.Request(200, "POST", harness.ConnectorPath(name)+"/findings",
+		`{"findings":[{"kind":"loss","code":"lost_rows","subject":"t","message":"Rows of t are missing."}]}`)
+	n.Request(204, "DELETE", harness.ConnectorPath(name), nil)
+	return name
 }
 
 // takesWrites creates a connector through each node, changes and deletes it through the

@@ -48,7 +48,7 @@ func TestPageMends(t *testing.T) {
 		t.Run(k.name, func(t *testing.T) {
 			b := b.In(t)
 			b.Click("Connectors")
-			b.See(".row", `(FAILED|RESTARTING|WAITING|SKIPPING)\s+`+topic+k.name)
+			b.See(".row", `(FAILED|RESTARTING|WAITING|INCOMPLETE)\s+`+topic+k.name)
 			b.Click(topic + k.name)
 			b.See(".diagnosis", k.cause)
 			if k.stage != "" {
@@ -58,7 +58,11 @@ func TestPageMends(t *testing.T) {
 			b.Type("Find or add a setting", k.setting)
 			b.Type(k.setting, k.value)
 			b.Click("Apply")
-			b.See("output", "Applied; RUNNING after")
+			if k.name == "skips" { // the skipped records are still missing
+				b.See("output", "Applied; INCOMPLETE after")
+			} else {
+				b.See("output", "Applied; RUNNING after")
+			}
 		})
 	}
 	t.Run("unreachable registry", func(t *testing.T) { blamesConverter(t, b.In(t), c, nobody) })

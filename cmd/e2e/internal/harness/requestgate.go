@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/troupeio/troupe/cmd/dev/devbroker"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
 	"github.com/troupeio/troupe/internal/testrig/tcptest"
 )
@@ -23,6 +24,25 @@ func NewRequestGate(t *testing.T, look func(request []byte) (pass bool, then fun
 	}
 	addr, to := "127.0.0.1:"+strconv.Itoa(ports[0]), "127.0.0.1:"+strconv.Itoa(ports[1])
 	broker := kafkatest.Start(t, append(opts, kafkatest.WithProxy(to, addr))...)
+	serveRequestGate(t, addr, to, look)
+	return addr, broker
+}
+
+// NewEmbeddedRequestGate is [NewRequestGate] with an embedded broker.
+func NewEmbeddedRequestGate(t *testing.T, look func(request []byte) (pass bool, then func())) string {
+	t.Helper()
+	addr, to := tcptest.FreeAddr(t), tcptest.FreeAddr(t)
+	b, err := devbroker.Start(t.Context(), devbroker.Options{Ephemeral: true, Addr: to, Advertised: addr})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = b.Close(Context(t)) })
+	serveRequestGate(t, addr, to, look)
+	return addr
+}
+
+func serveRequestGate(t *testing.T, addr, to string, look func([]byte) (bool, func())) {
+	t.Helper()
 	ln, err := net.Listen("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
@@ -64,7 +84,6 @@ func NewRequestGate(t *testing.T, look func(request []byte) (pass bool, then fun
 			})
 		}
 	})
-	return addr, broker
 }
 
 // passRequests passes requests on, one at a time.
