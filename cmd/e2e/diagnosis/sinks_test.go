@@ -163,8 +163,9 @@ var sinkRows = []row{
 		text:       `^Records of \S+ were skipped because they failed in value.converter`,
 		queueFirst: true,
 		cures:      []cure{set(queue)},
-		arrived:    all(restarted, produce("id=9", objects[1]), fileHas(objects[:2]...), topicHas("-dlq", "id=9")),
-		remains:    "INCOMPLETE"},
+		arrived: all(dismiss("records_skipped"), restarted, produce("id=9", objects[1]), fileHas(objects[:2]...),
+			topicHas("-dlq", "id=9")),
+		remains: "SKIPPING"},
 	{name: "letters-await-replay",
 		create: func(c *subject) map[string]string {
 			return c.sink(abc, append([]string{"errors.tolerance", "all", queue, c.name + "-dlq",

@@ -215,3 +215,12 @@ func restarted(c *subject) {
 		return ""
 	})
 }
+
+// dismiss dismisses the findings with a code, which the connector must have.
+func dismiss(code string) func(*subject) {
+	return func(c *subject) {
+		if out, exit := c.troupe("dismiss", c.name, code); exit != 0 {
+			c.t.Fatalf("troupe dismiss exits with %d: %s", exit, out)
+		}
+	}
+}
