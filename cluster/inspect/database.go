@@ -23,6 +23,14 @@ type examination struct {
 	config int64 // offset of the configuration that was used
 }
 
+// examiner examines the databases of change data capture connectors whose tasks do not report on them: a slot also
+// retains WAL while its connector is stopped or failed.
+type examiner struct {
+	*survey[examination] // by connector
+	o                    *Options
+	configOf             func(ctx context.Context, name string) (map[string]string, error)
+}
+
 // reportsLog reports whether a task publishes the state of its database's log.
 func reportsLog(reports []cluster.TaskReport) bool {
 	return slices.ContainsFunc(reports, func(r cluster.TaskReport) bool {
@@ -30,40 +38,39 @@ func reportsLog(reports []cluster.TaskReport) bool {
 	})
 }
 
-// examineDatabase starts to examine the database of a change data capture connector whose task does not report on it:
-// a slot also retains WAL while its connector is stopped or failed. The result is as in [survey.refresh].
-func (in *Inspector) examineDatabase(s *store.Snapshot, name string, reports []cluster.TaskReport) <-chan struct{} {
-	if reportsLog(reports) || !in.o.Plugins.CanInspect(s.Config(name)) {
+// examine starts to examine a connector's database if that is due. The result is as in [survey.refresh].
+func (x *examiner) examine(s *store.Snapshot, name string, reports []cluster.TaskReport) <-chan struct{} {
+	if reportsLog(reports) || !x.o.Plugins.CanInspect(s.Config(name)) {
 		return nil
 	}
 	at := s.ConfigOffset(name)
-	return in.databases.refresh(name,
+	return x.refresh(name,
 		func(last examination, age time.Duration) bool { return last.config != at || age >= databaseRefresh },
 		func(ctx context.Context, _ examination) (examination, error) {
-			found, err := in.inspectDatabase(ctx, name, s.Config(name))
+			found, err := x.inspect(ctx, name, s.Config(name))
 			if err != nil { // kept as an empty result, because frequent failed logins can lock an account
-				in.o.Log.Debug("examining the connector's database failed", "connector", name, "err", err)
+				x.o.Log.Debug("examining the connector's database failed", "connector", name, "err", err)
 			}
 			return examination{found, at}, nil
 		})
 }
 
-func (in *Inspector) inspectDatabase(ctx context.Context, name string,
+func (x *examiner) inspect(ctx context.Context, name string,
 	config map[string]string) (capture.Findings, error) {
-	resolved, err := in.configOf(ctx, name)
+	resolved, err := x.configOf(ctx, name)
 	if err != nil {
-		return capture.Findings{}, in.o.Plugins.HideSecrets(err)
+		return capture.Findings{}, x.o.Plugins.HideSecrets(err)
 	}
-	offsets, err := in.o.Herder.SourceOffsets(name, resolved).All(ctx, name)
+	offsets, err := x.o.Herder.SourceOffsets(name, resolved).All(ctx, name)
 	if err != nil {
-		return capture.Findings{}, in.o.Plugins.HideSecrets(err)
+		return capture.Findings{}, x.o.Plugins.HideSecrets(err)
 	}
-	return in.o.Plugins.Inspect(ctx, config, offsets)
+	return x.o.Plugins.Inspect(ctx, config, offsets)
 }
 
-// examinedDatabase returns the last result of [Inspector.examineDatabase], unless it is outdated.
-func (in *Inspector) examinedDatabase(s *store.Snapshot, name string, reports []cluster.TaskReport) capture.Findings {
-	found, age, ok := in.databases.get(name)
+// result returns the last result of [examiner.examine], unless it is outdated.
+func (x *examiner) result(s *store.Snapshot, name string, reports []cluster.TaskReport) capture.Findings {
+	found, age, ok := x.get(name)
 	if !ok || age >= databaseExpiry || found.config != s.ConfigOffset(name) || reportsLog(reports) {
 		return capture.Findings{}
 	}

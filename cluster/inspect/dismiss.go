@@ -23,7 +23,7 @@ func (in *Inspector) Dismiss(ctx context.Context, name string, req cluster.Dismi
 		return out, err
 	}
 	if req.Undo {
-		out.Dismissals, err = in.undismiss(ctx, name, e.Dismissals, req.IDs)
+		out.Dismissals, err = undismiss(ctx, in.o.Findings, name, e.Dismissals, req.IDs)
 		return out, err
 	}
 	var ids []string
@@ -57,7 +57,7 @@ func (in *Inspector) Dismiss(ctx context.Context, name string, req cluster.Dismi
 }
 
 // undismiss removes the dismissals with the given IDs or codes, and returns them.
-func (in *Inspector) undismiss(ctx context.Context, name string, all []finding.Dismissal,
+func undismiss(ctx context.Context, keeper *finding.Keeper, name string, all []finding.Dismissal,
 	ids []string) (removed []finding.Dismissal, err error) {
 	for _, id := range ids {
 		if !slices.ContainsFunc(all, func(d finding.Dismissal) bool { return d.ID == id || d.Code == id }) {
@@ -68,7 +68,7 @@ func (in *Inspector) undismiss(ctx context.Context, name string, all []finding.D
 	removed = slices.DeleteFunc(all, func(d finding.Dismissal) bool {
 		return !slices.Contains(ids, d.ID) && !slices.Contains(ids, d.Code)
 	})
-	return removed, in.o.Findings.Undismiss(ctx, name, removed)
+	return removed, keeper.Undismiss(ctx, name, removed)
 }
 
 // ImportFindings implements [cluster.FindingKeeper].

@@ -72,13 +72,13 @@ func (in *Inspector) diagnose(ctx context.Context, s *store.Snapshot, names []st
 		facts[i] = in.facts(ctx, s, name)
 		facts[i].Reports, facts[i].Units, facts[i].Cluster = reportsOf[name], units[name], shared
 		counts = append(counts, in.countLetters(s, name, reportsOf[name]),
-			in.examineDatabase(s, name, reportsOf[name]), in.readPassed(&facts[i]))
+			in.databases.examine(s, name, reportsOf[name]), in.readPassed(&facts[i]))
 	}
 	in.addInstances(ctx, facts, silent)
 	await(ctx, countWait, counts...)
 	out := make(map[string]*cluster.Explanation, len(names))
 	for _, f := range facts {
-		f.DeadLetters, f.Database = in.countedLetters(s, f.Name), in.examinedDatabase(s, f.Name, f.Reports)
+		f.DeadLetters, f.Database = in.countedLetters(s, f.Name), in.databases.result(s, f.Name, f.Reports)
 		f.HasPassed = in.hasPassed(&f)
 		out[f.Name] = new(diagnose.Explain(f))
 	}

@@ -85,7 +85,7 @@ type Inspector struct {
 
 	letterCounts *survey[letterCount]          // by connector
 	failedLags   *survey[cluster.ConnectorLag] // by connector
-	databases    *survey[examination]          // by connector
+	databases    *examiner
 	passed       *survey[[]uint32]             // by connector: the values of stats.Account.Passed
 	othersLinks  *survey[[]cluster.BrokenLink] // has one key
 	ownLinks     links
@@ -96,8 +96,10 @@ var _ cluster.Watcher = (*Inspector)(nil)
 
 // New returns an inspector. The caller closes it.
 func New(o Options) *Inspector {
-	return &Inspector{o: o, letterCounts: newSurvey[letterCount](), failedLags: newSurvey[cluster.ConnectorLag](),
-		databases: newSurvey[examination](), passed: newSurvey[[]uint32](), othersLinks: newSurvey[[]cluster.BrokenLink]()}
+	in := &Inspector{o: o, letterCounts: newSurvey[letterCount](), failedLags: newSurvey[cluster.ConnectorLag](),
+		passed: newSurvey[[]uint32](), othersLinks: newSurvey[[]cluster.BrokenLink]()}
+	in.databases = &examiner{newSurvey[examination](), &in.o, in.configOf}
+	return in
 }
 
 // Close ends the measurements that run in the background.
