@@ -14,7 +14,7 @@ import (
 
 // adminKeys are the requests that [correct] handles.
 var adminKeys = []kmsg.Key{kmsg.ListGroups, kmsg.DeleteGroups, kmsg.CreateTopics, kmsg.CreatePartitions,
-	kmsg.DescribeConfigs, kmsg.IncrementalAlterConfigs}
+	kmsg.DescribeConfigs, kmsg.IncrementalAlterConfigs, kmsg.DescribeClientQuotas, kmsg.OffsetFetch}
 
 // correct changes an admin request where kfake would treat it differently from Kafka. It returns a function that
 // corrects the response, or nil.
@@ -30,6 +30,10 @@ func correct(req kmsg.Request) func(kmsg.Response) {
 		return showBrokerConfigs(req)
 	case *kmsg.IncrementalAlterConfigsRequest:
 		return checkAlteredConfigs(req)
+	case *kmsg.DescribeClientQuotasRequest:
+		return listNoQuotas
+	case *kmsg.OffsetFetchRequest:
+		return acceptUnknownGroups
 	}
 	return nil
 }
@@ -82,6 +86,26 @@ func explainPartitions(resp kmsg.Response) {
 	for i, t := range topics {
 		if t.ErrorCode == kerr.InvalidPartitions.Code {
 			topics[i].ErrorMessage = kmsg.StringPtr("The partition count of " + t.Topic + " can only be increased.")
+		}
+	}
+}
+
+// listNoQuotas replaces a null list of quotas, on which Java's client fails, by an empty one.
+func listNoQuotas(resp kmsg.Response) {
+	if r := resp.(*kmsg.DescribeClientQuotasResponse); r.Entries == nil && r.ErrorCode == 0 {
+		r.Entries = []kmsg.DescribeClientQuotasResponseEntry{}
+	}
+}
+
+// acceptUnknownGroups removes the error for a group that does not exist. In Kafka such a group has no offsets.
+func acceptUnknownGroups(resp kmsg.Response) {
+	r := resp.(*kmsg.OffsetFetchResponse)
+	if r.ErrorCode == kerr.GroupIDNotFound.Code {
+		r.ErrorCode = 0
+	}
+	for i := range r.Groups {
+		if r.Groups[i].ErrorCode == kerr.GroupIDNotFound.Code {
+			r.Groups[i].ErrorCode = 0
 		}
 	}
 }

@@ -63,6 +63,17 @@ func TestDeletedGroupHasNoOffsetsAfterKill(t *testing.T) {
 	}
 }
 
+func TestEmptyListsAreNoErrors(t *testing.T) {
+	cl := client(t, start(t, Options{Ephemeral: true}).Addr())
+	if offsets, err := kadm.NewClient(cl).FetchOffsets(t.Context(), "unknown"); err != nil || len(offsets) > 0 {
+		t.Errorf("the offsets of an unknown group: %v, %v", offsets, err)
+	}
+	quotas, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(t.Context(), cl)
+	if err != nil || quotas.Entries == nil {
+		t.Errorf("the quotas: %+v, %v", quotas, err)
+	}
+}
+
 func TestFewerPartitions(t *testing.T) {
 	admin := kadm.NewClient(client(t, start(t, Options{Ephemeral: true}).Addr()))
 	_, err := admin.CreateTopic(t.Context(), 3, 1, nil, "t")
