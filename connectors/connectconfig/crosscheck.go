@@ -76,7 +76,7 @@ func (r *Request) checkGroup(values *[]*configdef.ConfigValue) {
 		v := valueOf(values, override)
 		if given != nil {
 			v.Value = *given
-			if *given == own {
+			if strings.TrimSpace(*given) == own {
 				v.AddError("Consumer group " + own + " conflicts with Connect worker group " + own)
 			}
 		}

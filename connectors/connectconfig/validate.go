@@ -327,7 +327,10 @@ func (r *Request) generate(d, ownDef *configdef.Def, values, own []*configdef.Co
 	byName := make(map[string]*configdef.ConfigValue)
 	var undefined []string
 	for _, v := range slices.Concat(values, own) {
-		byName[v.Name] = v
+		// A connector may define a common setting again, but the worker still needs a value that it can read.
+		if common := byName[v.Name]; common == nil || len(common.Errors) == 0 || len(v.Errors) > 0 || d.Key(v.Name) == nil {
+			byName[v.Name] = v
+		}
 		if !defined[v.Name] {
 			undefined = append(undefined, v.Name)
 		}

@@ -122,7 +122,7 @@ func force(props map[string]string, name, value, condition string, warnings []st
 // ConsumerProps are the properties of a sink's consumer. clientID is the built-in
 // client.id, such as connector-consumer-orders-0.
 func ConsumerProps(worker, connector map[string]string, connectorName, clientID string) map[string]string {
-	return layer(Consumer, worker, connector, map[string]string{
+	props := layer(Consumer, worker, connector, map[string]string{
 		"key.deserializer":   byteArrayDeserializer,
 		"value.deserializer": byteArrayDeserializer,
 		"group.id":           SinkGroup(connectorName),
@@ -130,6 +130,13 @@ func ConsumerProps(worker, connector map[string]string, connectorName, clientID 
 		"auto.offset.reset":  "earliest",
 		"client.id":          clientID,
 	})
+	// Callers read these without a client, and must get the values that the consumer uses.
+	for _, name := range []string{"group.id", "isolation.level", "auto.offset.reset"} {
+		if value, ok := props[name]; ok {
+			props[name] = strings.TrimSpace(value)
+		}
+	}
+	return props
 }
 
 // SinkGroup is a sink connector's consumer group where no override names another.

@@ -122,3 +122,11 @@ func TestPolicy(t *testing.T) {
 		t.Errorf("an unknown policy: %v", err)
 	}
 }
+
+func TestConsumerPropsAreTrimmed(t *testing.T) {
+	props := ConsumerProps(map[string]string{"consumer.isolation.level": " read_committed"},
+		map[string]string{"consumer.override.group.id": "mine "}, "c", "")
+	if props["group.id"] != "mine" || props["isolation.level"] != "read_committed" {
+		t.Errorf("got %v", props)
+	}
+}

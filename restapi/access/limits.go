@@ -111,7 +111,7 @@ func (l Limits) CheckResolved(p *Principal, connector string, config map[string]
 		if folder := l.secretFolderIn(key, value); folder != "" {
 			return fmt.Errorf("%s is inside %s, which holds secrets; use a reference instead", key, folder)
 		}
-		if why := l.checkClient(p, key, value); why != "" {
+		if why := l.checkClient(p, key, strings.TrimSpace(value)); why != "" {
 			return fmt.Errorf("%s %s", key, why)
 		}
 	}

@@ -70,6 +70,7 @@ func TestCheckResolved(t *testing.T) {
 		{"transforms.route.replacement", "connect-configs", "internal topic"},
 		{"consumer.override.group.id", "workers", "group of the workers"},
 		{"consumer.override.group.id", "connect-b", "outside the user's patterns"},
+		{"consumer.override.group.id", " connect-b", "outside the user's patterns"},
 		{"admin.override.bootstrap.servers", "elsewhere:9092", "Kafka login"},
 		{"producer.override.transactional.id", "connect-cluster-workers", "fence"},
 		{"producer.override.config.providers", "file", "own config providers"},
