@@ -132,7 +132,7 @@ func TestCompletion(t *testing.T) {
 	url := fakeNode(t)
 	splitByBash := strings.ReplaceAll(url, ":", " : ")
 	for line, want := range map[string]string{
-		"d":                                   "delete dev diff distributed dlq doctor drain",
+		"d":                                   "delete dev diff dismiss distributed dlq doctor drain",
 		"help wh":                             "why",
 		"doctor _":                            "takeover",
 		"why _":                               "orders payments",

@@ -46,8 +46,8 @@ func (r *monitor) checkWaits() bool {
 	default:
 		return false // there is no client yet
 	}
-	r.checkEnds(parts)
 	unfinished := r.checkBounds(parts)
+	r.checkEnds(parts)
 	r.member.commitGaps()
 	none := r.assigned.none()
 	// A topic can be missing although partitions of others are here. That is asked for when

@@ -46,7 +46,7 @@ func TestIdleSinkIsQuiet(t *testing.T) {
 		defer mu.Unlock()
 		return seen["Fetch"] > 0
 	})
-	// The task lists the offsets of a quiet partition once, for its lag.
+	// The task lists the offsets of a quiet partition once: first for its bounds, and then for its lag.
 	within("the position", 15*time.Second, func() bool { return !n.worker.Tasks()[0].Metrics.Lag.HasNoPosition() })
 	mu.Lock()
 	clear(seen)

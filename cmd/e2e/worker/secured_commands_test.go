@@ -49,6 +49,7 @@ var securedRuns = []securedRun{
 	{line: "events sink", want: `created +by alice`},
 	{line: "dlq sink", want: `VALUE_CONVERTER`, poll: true},
 	{line: "dlq sink --replay", code: 2, want: `1 replayed: 0 written, 1 failed again`},
+	{line: "dismiss sink 1a2b3c4d", code: 1, want: `no finding with the ID or code "1a2b3c4d"`},
 	{line: "logs", want: `n1 INFO`},
 	{line: "set sink file=out2", want: `file  out -> out2\nsink  changed; RUNNING`},
 	{line: "history sink", want: `2 +.* alice +changed file\n +1 +.* alice +created`},
