@@ -93,6 +93,7 @@ func Explain(f Facts) cluster.Explanation {
 	out.Healthy = healthy(out.Health)
 	f.addCapture(&out)
 	out.Findings = f.findings(f.captureRisks(&out)...)
+	alignSkipCures(&out)
 	for _, e := range out.Findings {
 		out.Warnings = append(out.Warnings, cluster.WarningOf(e))
 	}

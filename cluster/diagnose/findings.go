@@ -12,6 +12,9 @@ import (
 // findings returns the losses and risks to display, including further risks.
 func (f *Facts) findings(further ...finding.Entry) []finding.Entry {
 	all := slices.Concat(f.Losses, f.Risks, further)
+	for i, loss := range f.Losses {
+		all[i].Cure = f.remainingCure(loss)
+	}
 	for _, r := range f.Reports {
 		all = append(all, r.Risks...)
 	}
@@ -39,6 +42,20 @@ func incomplete(findings []finding.Entry, skipping *cluster.Reason) *cluster.Rea
 	r.Cures = append(r.Cures, advice.Cure{Action: advice.ActionDismiss, Finding: first.ID,
 		Text: "Once the data is repaired, or if it is not needed, dismiss the finding."})
 	return r
+}
+
+// alignSkipCures gives the losses of skipped records the first cure of the reason that knows their error, so that one
+// fault has one cure.
+func alignSkipCures(e *cluster.Explanation) {
+	i := slices.IndexFunc(e.Reasons, func(r cluster.Reason) bool {
+		return r.Health == cluster.HealthSkipping && len(r.Cures) > 0
+	})
+	for j, loss := range e.Findings {
+		if i >= 0 && isSkipLoss(loss) && loss.Cure.Action == advice.ActionEdit {
+			e.Findings[j].Cure = e.Reasons[i].Cures[0]
+			e.Findings[j].Cure.Text += " The records that were already skipped must be read again."
+		}
+	}
 }
 
 func isSkipLoss(e finding.Entry) bool { return e.Code == finding.RecordsSkipped }
