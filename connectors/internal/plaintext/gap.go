@@ -9,6 +9,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/file/textfile"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/confine"
 	"github.com/troupeio/troupe/internal/errtext"
 	"github.com/troupeio/troupe/internal/finding"
 )
@@ -70,7 +71,7 @@ func (g Gap) Report(tc any, event string) bool {
 // that was read. Its size shows where the old content ended.
 func (g Gap) rotatedCopy() (path string, size int64) {
 	dir, base := filepath.Split(g.Path)
-	entries, _ := os.ReadDir(filepath.Clean(dir)) // without a listing there is no copy
+	entries, _ := confine.ReadDir(filepath.Clean(dir)) // without a listing there is no copy
 	var newest os.FileInfo
 	for _, e := range entries {
 		if e.Name() == base || !strings.HasPrefix(e.Name(), base) || !e.Type().IsRegular() {
