@@ -16,11 +16,14 @@ import (
 //
 // While the table has a row at or after the position, a check is one lookup in an index. Otherwise the newest rows
 // were deleted, which is harmless as long as no new row takes their keys. The check then watches the vacant keys, and
-// reports a loss when the number of rows among them grows.
+// reports a loss when the number of rows among them grows. If the column's counter shows that the ids have started
+// over, all rows up to the position count as new.
 type endCheck struct {
 	schedule
 	origin position  // set by the configuration, so no row is known to have had it
 	vacant *keyRange // nil unless the position is beyond the end
+	at     int64     // the position's id at the last check
+	risky  bool      // the risk is raised
 }
 
 // keyRange is the keys between a table's end and its position.
@@ -28,6 +31,8 @@ type keyRange struct {
 	condition string
 	args      []any
 	rows      int64 // at the last check
+	whole     bool  // the range has no lower end
+	restarted bool  // the column's counter is within the range
 }
 
 // schedule spaces the runs of a check. They take at most a hundredth of the time, also without an index.
@@ -55,7 +60,15 @@ func (e *endCheck) run(ctx context.Context, l link, r *reader, now instant) {
 	if !ok {
 		return
 	}
-	if old := e.vacant; old != nil {
+	if old := e.vacant; vacant != nil && vacant.restarted {
+		known := r.reportedRows()
+		if old != nil && old.whole {
+			known = old.rows
+		}
+		if vacant.rows > known {
+			connectors.ReportLoss(r.tc, r.rowsBelowPosition(vacant.rows-known))
+		}
+	} else if old != nil {
 		rows, ok := old.count(ctx, l, r)
 		if !ok {
 			return
@@ -64,10 +77,18 @@ func (e *endCheck) run(ctx context.Context, l link, r *reader, now instant) {
 			connectors.ReportLoss(r.tc, r.rowsBelowPosition(rows-old.rows))
 		}
 	}
-	e.vacant = vacant
+	e.vacant, e.at, e.risky = vacant, r.position.id, risky
 	if risky {
 		r.setRisks("end", r.positionBeyondEnd())
 	} else {
+		r.setRisks("end")
+	}
+}
+
+// endRisk ends the risk once a row beyond the checked position was read. The next poll counts the vacant keys again.
+func (e *endCheck) endRisk(r *reader) {
+	if e.risky && r.selection.mode == Incrementing && r.position.id > e.at {
+		e.risky, e.next = false, time.Time{}
 		r.setRisks("end")
 	}
 }
@@ -83,6 +104,7 @@ func findVacant(ctx context.Context, l link, r *reader, now instant) (_ *keyRang
 	}
 	first, second := parameter(r.c.Server.Kind, 1), parameter(r.c.Server.Kind, 2)
 	var end any
+	var restarted bool
 	limit := position{r.position.id, now.minus(min(r.c.Delay, 0) - leastAhead)}
 	if r.selection.mode != Incrementing && r.position.compare(limit) > 0 { // the clock or the zone was set back
 		end, risky = now, true
@@ -94,9 +116,17 @@ func findVacant(ctx context.Context, l link, r *reader, now instant) (_ *keyRang
 		if end, ok = l.scalar(ctx, r.maker.clock, "SELECT MAX("+key+") FROM "+r.table, nil); !ok {
 			return nil, false, false
 		}
-		risky = end != nil && r.selection.mode == Incrementing
+		if r.selection.mode == Incrementing {
+			highest, isInteger := integer(end)
+			switch next, known := r.nextID(ctx, l); {
+			case !known, end != nil && (!isInteger || highest >= next): // the ids don't come from a counter
+				risky = end != nil
+			case next <= r.position.id: // in an empty table, nothing is lost yet
+				restarted, risky, end = true, end == nil, nil
+			}
+		}
 	}
-	k := &keyRange{condition: key + upTo + first, args: []any{at}}
+	k := &keyRange{condition: key + upTo + first, args: []any{at}, whole: end == nil, restarted: restarted}
 	if end != nil {
 		k.condition, k.args = k.condition+" AND "+key+" > "+second, append(k.args, end)
 	}
@@ -109,19 +139,30 @@ func (k *keyRange) count(ctx context.Context, l link, r *reader) (int64, bool) {
 	return integer(v)
 }
 
+// reportedRows returns the count of the table's open loss, which an earlier run may have reported.
+func (r *reader) reportedRows() int64 {
+	for _, f := range connectors.Losses(r.tc) {
+		if f.Code == finding.RowsBelowPosition && f.Subject == r.subject() {
+			return f.Count
+		}
+	}
+	return 0
+}
+
 func (r *reader) rowsBelowPosition(n int64) connectors.Finding {
 	return connectors.Finding{Code: finding.RowsBelowPosition, Subject: r.subject(), Count: n,
 		Message: fmt.Sprintf("New rows of %s are not read, because their %s is below the stored position.",
 			r.subject(), r.keyName()),
-		Cure: r.resetCure("Reset the connector's offsets, which reads all its tables again.")}
+		Cure: r.resetCure("Reset the connector's offsets, which reads all its tables again, then dismiss this " +
+			"finding.")}
 }
 
 func (r *reader) positionBeyondEnd() connectors.Finding {
 	f := connectors.Finding{Code: finding.PositionBeyondEnd, Subject: r.subject(),
 		Message: fmt.Sprintf("The highest %s of %s is below the stored position, so new rows are skipped if its ids "+
 			"have started over.", r.keyName(), r.subject()),
-		Cure: r.resetCure("If the table was truncated or restored, reset the connector's offsets, which reads all " +
-			"its tables again. If only the newest rows were deleted, the next row ends this risk.")}
+		Cure: advice.Outside("If the table was truncated or restored, reset the connector's offsets, which reads " +
+			"all its tables again. If only the newest rows were deleted, the next row ends this risk.")}
 	if r.selection.mode != Incrementing {
 		f.Message = fmt.Sprintf("The stored position of %s is ahead of the database's clock, so rows that change "+
 			"until that time are skipped.", r.subject())
@@ -134,7 +175,7 @@ func (r *reader) positionBeyondEnd() connectors.Finding {
 // resetCure returns a cure that reads the tables again. A connector that starts at the current time would not.
 func (r *reader) resetCure(text string) advice.Cure {
 	if r.c.TimestampNow && r.selection.mode != Incrementing {
-		return advice.Outside(text + " Before that, remove timestamp.initial, which would skip the existing rows.")
+		return advice.Outside("First remove timestamp.initial, which would skip the existing rows. " + text)
 	}
 	return advice.Cure{Text: text, Action: advice.ActionResetOffsets}
 }

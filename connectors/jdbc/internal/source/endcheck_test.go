@@ -32,7 +32,11 @@ func TestPositionBeyondTheEnd(t *testing.T) {
 			t.Run(kind+"/"+name, func(t *testing.T) {
 				url, user := urlOf(t, kind)
 				c, db := polling(t, url, user, mode, "o")
-				id := map[bool]string{false: "INT", true: "SERIAL"}[kind == "postgresql"]
+				id := "INT"
+				if kind == "postgresql" { // the column does not own the sequence, so it has no counter
+					db.run("CREATE SEQUENCE s")
+					id = "INT DEFAULT nextval('s')"
+				}
 				db.run("CREATE TABLE o (id " + id + " NOT NULL, ts TIMESTAMP NOT NULL)")
 				insert := func(ids ...int) {
 					for _, id := range ids {
@@ -54,8 +58,16 @@ func TestPositionBeyondTheEnd(t *testing.T) {
 
 				db.run("DELETE FROM o WHERE id = 3") // the newest row
 				r.expectFindings(risk...)
+				if mode == Incrementing && r.Risks()[0].Cure.Action == advice.ActionResetOffsets {
+					t.Error("the risk offers a reset, which would repeat the table")
+				}
+				r.task.readers[0].ends.next = time.Now().Add(time.Hour)
 				insert(4)
 				r.expect("o", 1, 2, 3, 4)
+				r.rounds(2)
+				if got := r.Risks(); len(got) > 0 {
+					t.Errorf("got %+v after the next row", got)
+				}
 				r.expectFindings()
 
 				db.run("DELETE FROM o") // a queue
@@ -89,6 +101,67 @@ func TestPositionBeyondTheEnd(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestCounterShowsThatIDsStartedOver(t *testing.T) {
+	t.Parallel()
+	for kind, sql := range map[string]struct{ id, truncate string }{
+		"postgresql": {"SERIAL", "TRUNCATE o RESTART IDENTITY"},
+		"mariadb":    {"INT AUTO_INCREMENT", "TRUNCATE o"},
+	} {
+		t.Run(kind, func(t *testing.T) {
+			url, user := urlOf(t, kind)
+			c, db := polling(t, url, user, Incrementing, "o")
+			db.run("CREATE TABLE o (id " + sql.id + " PRIMARY KEY, n INT)")
+			insert := func(n int) {
+				for range n {
+					db.run("INSERT INTO o (n) VALUES (0)")
+				}
+			}
+			insert(5)
+			r := startTask(t, c)
+			expectLost := func(want int64) {
+				t.Helper()
+				r.expectFindings(finding.RowsBelowPosition)
+				if got := r.Losses()[0].Count; got != want {
+					t.Fatalf("got %d lost rows, want %d", got, want)
+				}
+			}
+			r.expect("o", upTo(5)...)
+			db.run("DELETE FROM o WHERE id = 5")
+			r.expectFindings()
+
+			db.run(sql.truncate)
+			insert(2)
+			expectLost(2)
+			expectLost(2)
+			r.restart(c)
+			expectLost(2)
+			insert(1)
+			expectLost(3)
+			insert(3)
+			r.expect("o", upTo(6)...)
+			expectLost(5)
+
+			r.ResolveLoss(finding.RowsBelowPosition, "o")
+			db.run(sql.truncate)
+			r.expectFindings(finding.PositionBeyondEnd)
+			insert(1)
+			expectLost(1)
+		})
+	}
+}
+
+func TestExplicitIDsAboveTheSequenceAreNoLoss(t *testing.T) {
+	t.Parallel()
+	url, user := urlOf(t, "postgresql")
+	c, db := polling(t, url, user, Incrementing, "o")
+	db.run("CREATE TABLE o (id SERIAL PRIMARY KEY)")
+	db.run("INSERT INTO o VALUES (1), (2), (3)")
+	r := startTask(t, c)
+	r.expect("o", 1, 2, 3)
+	db.run("DELETE FROM o WHERE id = 3")
+	r.expectFindings(finding.PositionBeyondEnd)
 }
 
 func TestPositionAheadOfTheClock(t *testing.T) {

@@ -197,6 +197,7 @@ func (r *reader) finish(read bool) {
 	default:
 		r.problem = nil
 	}
+	r.ends.endRisk(r)
 }
 
 // nextRow moves to the next row. It closes the result at its end.
