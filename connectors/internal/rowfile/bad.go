@@ -110,8 +110,8 @@ func (r *reader) reportSkipped() {
 	r.pending = connectors.Finding{}
 	f.Code, f.Subject = finding.RowsSkipped, r.path
 	f.Message = fmt.Sprintf("Malformed rows of %s were skipped because of %s=%s.", r.path, onErrorKey, onErrorSkip)
-	f.Cure = advice.Edit("The log gives the reason: correct the rows and append them again, or correct the format's "+
-		"settings. With "+onErrorKey+"=fail, the task stops at such a row.", onErrorKey)
+	f.Cure = advice.Set("The log gives the reason: correct the rows and append them again, or correct the format's "+
+		"settings. With "+onErrorKey+"=fail, the task stops at such a row.", onErrorKey, onErrorFail)
 	connectors.ReportLoss(r.tc, f)
 }
 
