@@ -53,6 +53,20 @@ func TestAlterIgnoreReportsDeletedRows(t *testing.T) {
 	task.Lost("deletes_missed "+r.server.Name+".a", "rows_missing "+r.server.Name+".a")
 }
 
+func TestTruncateIsALossOnlyByDefault(t *testing.T) {
+	onBoth(t, func(t *testing.T, kind dbtest.Kind) {
+		r := sharedRig(t, kind)
+		table := r.server.Name + ".a"
+		task := r.stream("table.include.list", table)
+		r.exec("CREATE TABLE other (id INT)", "TRUNCATE other", "TRUNCATE a", "INSERT INTO a VALUES (1, 'a')")
+		task.Expect("c1").Lost("deletes_missed " + table)
+		r.stop(task)
+		task = r.start("table.include.list", table, "skipped.operations", "t")
+		r.exec("TRUNCATE a", "INSERT INTO a VALUES (2, 'b')")
+		task.Expect("c2").Lost()
+	})
+}
+
 func TestDroppedPartitionAndZeroDates(t *testing.T) {
 	t.Parallel()
 	r := sharedRig(t, dbtest.KindMariaDB)

@@ -104,7 +104,11 @@ func TestSlotAhead(t *testing.T) {
 func TestSlotDropped(t *testing.T) {
 	r := gapRig(newRig(t))
 	r.exec("SELECT pg_drop_replication_slot('$slot')")
-	r.start().fails("does not exist", "pg_create_logical_replication_slot")
+	failed := r.start()
+	failed.fails("does not exist", "pg_create_logical_replication_slot", "If slot.name was changed")
+	if cure := advice.Of(failed.Err).Cures[0]; cure.Settings["snapshot.mode"] != "when_needed" {
+		t.Errorf("the first cure is %+v", cure)
+	}
 	r.start("offset.mismatch.strategy", "trust_slot").fails("does not exist")
 	r.exec("SELECT pg_create_logical_replication_slot('$slot', 'pgoutput')", "INSERT INTO a VALUES (3)")
 	r.start().fails("created again")

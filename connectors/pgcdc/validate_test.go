@@ -113,6 +113,13 @@ func TestWaitsWhileNoChangeCanCome(t *testing.T) {
 			task.expect("c1").Lost()
 		})
 	}
+	t.Run("messages", func(t *testing.T) {
+		r := newRig(t)
+		task := r.start("table.include.list", "public.b")
+		task.streaming().Waits("No table matches")
+		r.exec("SELECT pg_logical_emit_message(true, 'outbox', 'x')")
+		task.Until("the end of the wait", func() bool { return task.Context.Waits() == "" })
+	})
 	t.Run("swapped", func(t *testing.T) {
 		r := newRig(t)
 		r.exec("CREATE PUBLICATION dbz_publication FOR TABLE a", "ALTER TABLE a RENAME TO old",
@@ -122,6 +129,19 @@ func TestWaitsWhileNoChangeCanCome(t *testing.T) {
 		r.exec("ALTER PUBLICATION dbz_publication ADD TABLE a")
 		task.Until("the end of the wait", func() bool { return task.Context.Waits() == "" })
 	})
+}
+
+func TestTruncateIsALossOnlyByDefault(t *testing.T) {
+	r := newRig(t)
+	r.exec("CREATE TABLE other (id int PRIMARY KEY)")
+	r.config["table.include.list"] = "public.a"
+	task := r.start().streaming()
+	r.exec("TRUNCATE other, a", "INSERT INTO a VALUES (1)")
+	task.expect("c1").Lost("deletes_missed public.a")
+	task.stop()
+	task = r.start("skipped.operations", "t").streaming()
+	r.exec("TRUNCATE a", "INSERT INTO a VALUES (2)")
+	task.expect("c2").Lost()
 }
 
 func TestOmittedColumnIsALoss(t *testing.T) {

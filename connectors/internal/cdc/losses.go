@@ -80,6 +80,22 @@ func (r *Run) DeletesMissed(table, because string) {
 	})
 }
 
+// Truncated reports the TRUNCATE of a captured table as a loss if only the default of skipped.operations omits it.
+func (r *Run) Truncated(id TableID) {
+	const setting = "skipped.operations"
+	s, table := r.Settings, id.String()
+	if _, chosen := s.Raw[setting]; chosen || s.IsSignalTable(id) {
+		return
+	}
+	s.countLoss(finding.DeletesMissed, table, func() (string, advice.Cure) {
+		return "Kafka may keep rows of " + table + " that the database no longer has, because the table was " +
+				"truncated and " + setting + " omits TRUNCATE by default.",
+			advice.Set("Remove the truncated rows from the destination, and dismiss this finding. Set "+setting+
+				"=none to send later truncations, if the consumers handle them, or "+setting+"=t to ignore them.",
+				setting, "none")
+	})
+}
+
 // AnyOp stands for a change whose operation is unknown.
 const AnyOp Op = 0
 

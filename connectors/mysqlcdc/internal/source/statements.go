@@ -120,13 +120,17 @@ func (s *stream) captures(n catalog.Name) bool {
 	return s.db.settings.Captures(cdc.TableID{Schema: n.Database, Name: n.Table})
 }
 
-// truncated returns the table for which the statement gives a truncate record, if any.
+// truncated returns the table for which the statement gives a truncate record, if any. It reports a missing record as
+// a loss, unless the user has chosen to skip truncations.
 func (s *stream) truncated(statement *ddl.Statement) (*catalog.Table, error) {
-	if statement.Kind != ddl.Truncate || s.excluded || s.db.settings.Skips(cdc.Truncate) ||
-		len(statement.Tables) == 0 || !s.captures(statement.Tables[0]) {
+	if statement.Kind != ddl.Truncate || s.excluded || len(statement.Tables) == 0 || !s.captures(statement.Tables[0]) {
 		return nil, nil
 	}
 	name := statement.Tables[0]
+	if s.db.settings.Skips(cdc.Truncate) {
+		s.run.Truncated(cdc.TableID{Schema: name.Database, Name: name.Table})
+		return nil, nil
+	}
 	t, err := s.catalog.Known(name)
 	if t == nil && err == nil {
 		t, err = s.catalog.Current(s.ctx, s.server.DB(), name) // the record has no row that could be misread

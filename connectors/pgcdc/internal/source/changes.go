@@ -185,13 +185,13 @@ func (c *changes) row(ctx context.Context, op cdc.Op, t position.Type, lsn pgout
 	}
 	arena, m, change := c.emitter.Arena(), &c.message, &c.change
 	*change = cdc.Change{Op: op, Table: r.table.Core, At: at, Micros: at.Micros, Size: m.Size}
-	if op != cdc.Truncate {
-		if err := r.table.Change(arena, change, m.OldKind, m.Old, m.New); err != nil {
-			if err = c.session.run.Tolerate(r.id.String(), op, err); err == nil {
-				c.emitter.Filtered(at)
-			}
-			return err
+	if op == cdc.Truncate {
+		c.session.run.Truncated(r.id)
+	} else if err := r.table.Change(arena, change, m.OldKind, m.Old, m.New); err != nil {
+		if err = c.session.run.Tolerate(r.id.String(), op, err); err == nil {
+			c.emitter.Filtered(at)
 		}
+		return err
 	}
 	change.TransactionID = c.transactionID(lsn)
 	change.Source = c.origin.source(arena, r.id, at, c.cursor.PreviousCommit())

@@ -35,6 +35,8 @@ type Database struct {
 	stored atomic.Pointer[position.Position]  // the latest durable offset of this task
 	stream atomic.Pointer[replication.Stream] // nil while no stream is open
 
+	sentMessage atomic.Bool // this task has emitted a logical message
+
 	// Owned by the current session.
 	born     int64 // the server's clock at the task's first connection, which orders the tasks of a connector
 	usedSlot bool

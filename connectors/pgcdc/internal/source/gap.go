@@ -117,16 +117,18 @@ func (s *session) describe(gap position.Gap) string {
 }
 
 func (s *session) cures(gap position.Gap) []advice.Cure {
-	var cures []advice.Cure
+	snapshot := advice.Set("To take a new snapshot, set snapshot.mode=when_needed; rows that were deleted in the gap "+
+		"remain in the topics.", "snapshot.mode", "when_needed")
+	cures := []advice.Cure{snapshot}
 	switch gap {
 	case position.OtherSystem, position.Forked, position.BeyondEnd, position.Rewound:
-		cures = append(cures, advice.Edit("If this is the wrong server, correct database.hostname.",
-			"database.hostname"))
+		cures = []advice.Cure{advice.Edit("If this is the wrong server, correct database.hostname.",
+			"database.hostname"), snapshot}
 	case position.SlotMissing:
-		cures = append(cures, advice.Edit("If slot.name was changed, change it back.", server.SlotSetting))
+		// The condition matters: after a change of slot.name, the old slot still has the changes.
+		snapshot.Text = "If slot.name is unchanged, the slot was dropped. " + snapshot.Text
+		cures = []advice.Cure{snapshot, advice.Edit("If slot.name was changed, change it back.", server.SlotSetting)}
 	}
-	cures = append(cures, advice.Set("To take a new snapshot, set snapshot.mode=when_needed; rows that were "+
-		"deleted in the gap remain in the topics.", "snapshot.mode", "when_needed"))
 	first := "set"
 	if !s.slot.Exists || s.slot.Invalidated {
 		first = fmt.Sprintf("create the slot again with pg_create_logical_replication_slot('%s', 'pgoutput') and set",

@@ -60,6 +60,7 @@ func (c *changes) logicalMessage() error {
 	fields[2] = c.origin.source(a, cdc.TableID{}, at, c.cursor.PreviousCommit())
 	fields[3], fields[4] = e.TransactionBlock(c.transactionID(m.LSN)), data.OfStruct(message)
 	c.session.run.Metrics.CountMessage()
+	c.session.db.sentMessage.Store(true)
 	return e.Send(data.Record{Topic: l.topic, Partition: data.NoPartition, KeySchema: l.key, Key: data.OfStruct(key),
 		ValueSchema: l.value, Value: data.OfStruct(value)}, at, m.Size)
 }

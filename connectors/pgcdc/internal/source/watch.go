@@ -9,6 +9,7 @@ import (
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/replication"
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/server"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
@@ -61,6 +62,9 @@ func (s *session) assess(ctx context.Context) (waiting bool, err error) {
 		return true, err // so that the next check comes soon
 	}
 	s.setRisks(found.Risks)
+	if f := found.NoMatch; f != nil && f.Code == finding.NoTableMatches && s.db.sentMessage.Load() {
+		found.NoMatch = nil // logical messages need no table
+	}
 	s.run.SetNoMatch(found.NoMatch)
 	return found.NoMatch != nil, nil
 }
