@@ -9,11 +9,14 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/cdc"
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/catalog"
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/pgoutput"
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/position"
 	"github.com/troupeio/troupe/connectors/pgcdc/internal/server"
+	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
@@ -216,7 +219,7 @@ func (c *changes) load(ctx context.Context, r *relation) (err error) {
 // transaction's new tables, columns and rows.
 func (c *changes) awaitVisible(ctx context.Context) error {
 	// The wait is bounded, because the standby that the commit waits for may be this connector.
-	const limit = 5 * time.Second
+	const limit, check = 5 * time.Second, "visibility"
 	xid, commit, _ := c.cursor.Transaction()
 	if commit == c.visible {
 		return nil
@@ -227,6 +230,9 @@ func (c *changes) awaitVisible(ctx context.Context) error {
 		visible, err := server.Get(ctx, s.shared, func(ctx context.Context, conn *pgx.Conn) (bool, error) {
 			return s.server.Visible(ctx, conn, xid)
 		})
+		if visible {
+			connectors.SetRisks(s.run.Task, check, nil)
+		}
 		if visible || err != nil {
 			return err
 		}
@@ -234,7 +240,9 @@ func (c *changes) awaitVisible(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	s.run.Log.Warn("A streamed transaction is still invisible to queries, so a table's definition or a reselected "+
-		"value may be out of date. Check the standbys in synchronous_standby_names.", "xid", xid)
+	connectors.SetRisks(s.run.Task, check, []connectors.Finding{{Code: finding.ColumnInexact,
+		Subject: "synchronous_standby_names", Message: "A streamed transaction is still invisible to queries, so a " +
+			"table's definition or a reselected value may be out of date.",
+		Cure: advice.Outside("Check the standbys that synchronous_standby_names lists.")}})
 	return nil
 }
