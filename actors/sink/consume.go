@@ -79,6 +79,7 @@ func (r *consumeLoop) loop(parts *Parts) error {
 // forward sends on the records of one poll. The group cannot take a partition away meanwhile.
 func (r *consumeLoop) forward(parts *Parts, fs kgo.Fetches) error {
 	r.dropSkipped(fs)
+	r.member.skipCompacted(r.assigned.overtaken(fs))
 	var buf [8]polledEnd
 	polled := takeMarkers(buf[:0], fs, r.member.readCommitted)
 	dropped, err := parts.Plugins.Consume(r.run.ReadContext(), fs)

@@ -62,6 +62,9 @@ func (s *assignments) checkPolled(p *assignedPartition, end *partEnd) {
 		s.checkDeleted(end.tp, k, min(end.logStart, end.first), end.first)
 	}
 	p.tally.chosen = false
+	if k := p.tally; len(p.sent) == 0 && k.gen == 0 && !k.start.known {
+		k.start = knownOffset(end.first)
+	}
 }
 
 // checkDeleted reports a loss if the log starts after the task's position. next is the offset at which the client
@@ -159,6 +162,7 @@ func (r *member) listBounds(parts []connectors.TopicPartition) map[connectors.To
 			out[tp] = bounds{start.Offset, end.Offset}
 		}
 	}
+	r.skipCompacted(out)
 	return out
 }
 
@@ -279,14 +283,25 @@ func (s *assignments) positions() (next map[connectors.TopicPartition]int64, new
 	return next, s.newest, all
 }
 
-// gapCommit returns the offset to commit for a partition whose gap or truncation the group does not know. The put loop
-// would commit nothing before the next record. The lock is held.
-func (s *assignments) gapCommit(p *assignedPartition) (offset int64, due bool) {
+// storesStart reports whether the task commits the offset at which it began in a partition without a committed offset.
+// A later run needs that offset to notice deleted records. It would raise a false loss for a plugin that keeps its
+// offsets elsewhere. Any PreCommitter may do so, except for the batching sinks, which count their written records.
+func (r *member) storesStart() bool {
+	parts := r.parts.Load()
+	_, choosesOffsets := parts.Task.(connectors.PreCommitter)
+	return parts.keeper() == nil && (!choosesOffsets || r.assigned.pluginCounts.Load())
+}
+
+// gapCommit returns the offset to commit for a partition whose start, gap or truncation the group does not know. The
+// put loop would commit nothing before the next written record. The lock is held.
+func (s *assignments) gapCommit(p *assignedPartition, storesStart bool) (offset int64, due bool) {
 	switch k := p.tally; {
 	case !p.settled() || !s.common.Losses.Stored():
 		return 0, false
 	case k.restartAt.known:
 		return k.restartAt.offset, k.pollAt == k.restartAt.offset
+	case len(p.sent) == 0: // once it has received records, the plugin has had its chance to seek in Open
+		return k.start.offset, storesStart && k.start.known && p.delivered.received() > k.start.offset
 	case len(p.sent) != 1 || p.sent[0] < p.plans.least: // a commit is in doubt, or the offset has a plan
 		return 0, false
 	default:
@@ -301,10 +316,10 @@ func (r *member) commitGaps() {
 		_ = r.Losses.AwaitLosses(ctx) // gapCommit checks the result
 		cancel()
 	}
-	s, anyDue := r.assigned, false
+	s, anyDue, storesStart := r.assigned, false, r.storesStart()
 	s.mu.Lock()
 	for _, p := range s.partitions {
-		_, due := s.gapCommit(p)
+		_, due := s.gapCommit(p, storesStart)
 		anyDue = anyDue || due
 	}
 	s.mu.Unlock()
@@ -321,7 +336,7 @@ func (r *member) commitGaps() {
 	sums, numbers := make(map[connectors.TopicPartition]balance), make(map[connectors.TopicPartition]int64)
 	s.mu.Lock()
 	for tp, p := range s.partitions {
-		offset, due := s.gapCommit(p)
+		offset, due := s.gapCommit(p, storesStart)
 		if !due {
 			continue
 		}

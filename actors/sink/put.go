@@ -336,7 +336,7 @@ func (r *putLoop) putBatch(b *pipeline.Batch) error {
 		}
 		r.rewind()
 	}
-	bare := false // the group has no offset of a partition
+	bare := false // the group has no offset of a partition, or only its start
 	for i := range e.ends {
 		end := &e.ends[i]
 		if end.dropped {
@@ -353,7 +353,7 @@ func (r *putLoop) putBatch(b *pipeline.Batch) error {
 		s.tallyPut(b, end)
 		if p := s.of(end.tp); p.assignment == o.assignment {
 			p.delivered.position = knownOffset(end.next)
-			bare = bare || len(p.sent) == 0
+			bare = bare || len(p.sent) == 0 || p.tally.start == knownOffset(p.sent[0])
 			if !p.committed.known {
 				p.committed = knownOffset(end.first)
 			}

@@ -1,6 +1,8 @@
 package sink_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -216,6 +218,63 @@ func TestRecordsDeletedWhileTheTaskRuns(t *testing.T) {
 		p.context().Resume(r.tp)
 		p.want("records_deleted 20-22=3")
 	})
+}
+
+// refuser is a sink task whose destination accepts nothing.
+type refuser struct{ connectors.SinkTask }
+
+func (refuser) Put(context.Context, []data.Record) error {
+	return connectors.Retriable(errors.New("too many requests"))
+}
+
+// countingRefuser also chooses its offsets and counts its written records, as the HTTP sink does.
+type countingRefuser struct{ *planner }
+
+func (c countingRefuser) Put(ctx context.Context, records []data.Record) error {
+	c.context().(interface{ CountWritten() func(int) }).CountWritten()
+	return refuser{}.Put(ctx, records)
+}
+
+func TestRecordsDeletedBeforeTheFirstCommit(t *testing.T) {
+	t.Parallel()
+	for name, wrap := range map[string]func(*planner) connectors.SinkTask{
+		"a plain sink":    func(p *planner) connectors.SinkTask { return refuser{p} },
+		"a batching sink": func(p *planner) connectors.SinkTask { return countingRefuser{p} },
+	} {
+		eachBroker(t, name, func(r *planRig) {
+			r.opts = []kgo.Opt{kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
+			r.deleteBefore(2)
+			first := &planner{}
+			p := r.startWithLosses(first, func(_ *sink.Spec, parts *sink.Parts) { parts.Task = wrap(first) })
+			tasktest.Eventually(r.t, "the commit of the start", func() bool { return r.committed().At == 2 })
+			p.want("")
+			p.stop()
+			r.deleteBefore(5)
+			r.startWithLosses(&planner{}, nil).want("records_deleted 2-4=3")
+		})
+	}
+}
+
+// The fake broker, which is also the embedded one, advances the log start when it compacts.
+func TestCompactionIsNoLoss(t *testing.T) {
+	t.Parallel()
+	for policy, want := range map[string]string{"compact": "", "compact,delete": "records_deleted 5-19=15"} {
+		t.Run(policy, func(t *testing.T) {
+			t.Parallel()
+			r := newPlanRig(t)
+			r.opts = []kgo.Opt{kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
+			r.setOffset(5, "")
+			r.add(1)
+			change := []kadm.AlterConfig{{Name: "cleanup.policy", Value: &policy}}
+			if _, err := r.admin.AlterTopicConfigs(t.Context(), change, r.tp.Topic); err != nil {
+				t.Fatal(err)
+			}
+			r.fake.Compact() // keeps only the last batch, because the records have no keys
+			p := r.startWithLosses(&planner{}, nil)
+			p.awaitPosition(21)
+			p.want(want)
+		})
+	}
 }
 
 func TestRecreatedTopicIsReported(t *testing.T) {

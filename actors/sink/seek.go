@@ -73,6 +73,9 @@ func (r *putLoop) requestSeeks(to map[connectors.TopicPartition]int64, origin se
 		if p.tally.assignment == o.assignment {
 			p.tally.seek(off, r.seekSeq)
 			p.tally.chosen = origin == byPlugin && off == 0
+			if origin == byPlugin {
+				p.tally.start = optionalOffset{}
+			}
 		}
 		s.setConsumed(p, consumedRange{from: off, to: off, known: true})
 		p.seek = seek{gen: r.seekSeq, assignment: o.assignment, offset: off}

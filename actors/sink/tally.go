@@ -35,6 +35,7 @@ type tally struct {
 	gap, safeGap    gap            // the newest, and the newest whose loss is stored
 	committedGapEnd int64          // as the group has it
 	restartAt       optionalOffset // after a truncation, until it is committed
+	start           optionalOffset // the first polled offset, if the group had none and the plugin has asked for none
 }
 
 const nowhere = -1
