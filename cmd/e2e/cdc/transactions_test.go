@@ -90,7 +90,9 @@ func TestLarge(t *testing.T) {
 			t.Errorf("got %d records with a peak of %d MB, want %d with at most 120 MB", count, peak, rows)
 		}
 
+		p.stopConnector() // or the task with the former limit could read the row
 		p.put("producer.override.max.request.size", limit, "producer.override.buffer.memory", limit)
+		p.resumeConnector()
 		p.awaitKey(p.mark(1))
 		db.execute(fmt.Sprintf("INSERT INTO wide VALUES (1, REPEAT('0123456789', %d))", size/10))
 		p.verify()

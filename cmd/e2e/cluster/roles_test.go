@@ -83,6 +83,7 @@ func (s *securedCluster) routeSteps(name string) []routeStep {
 		{"admin", "POST " + c + "/tasks", 400, []string{}},
 		{"admin", "PUT " + c + "/fence", 400, nil},
 		{"admin", "GET /cluster/series", 400, nil},
+		{"admin", "GET /cluster/instances", 400, nil},
 		{"admin", "POST /cluster/acks", 400, []string{}},
 	}
 	last := routeStep{"editor", "DELETE " + c, 204, nil}

@@ -114,7 +114,8 @@ func TestWatching(t *testing.T) {
 	})
 
 	source := topic + "-source"
-	asked.Put(source, harness.FileSource(source, filepath.Join(dir, "missing", "in"), topic))
+	harness.AppendLines(t, filepath.Join(dir, "empty"))
+	asked.Put(source, harness.FileSource(source, filepath.Join(dir, "empty"), topic))
 	explained(source, "RUNNING", "returned no record")
 	bad := topic + "-bad"
 	asked.Put(bad, harness.FileSink(bad, filepath.Join(dir, "bad"), topic, "transforms", "c", "transforms.c.type", "org.apache.kafka.connect.transforms.Cast$Value", "transforms.c.spec", "int8"))
