@@ -114,7 +114,9 @@ func TestWatching(t *testing.T) {
 	})
 
 	source := topic + "-source"
-	harness.AppendLines(t, filepath.Join(dir, "empty"))
+	if err := os.WriteFile(filepath.Join(dir, "empty"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	asked.Put(source, harness.FileSource(source, filepath.Join(dir, "empty"), topic))
 	explained(source, "RUNNING", "returned no record")
 	bad := topic + "-bad"
