@@ -209,13 +209,17 @@ func TestRecordsDeletedWhileTheTaskRuns(t *testing.T) {
 		r.opts = []kgo.Opt{kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
 		p := r.startWithLosses(&planner{onPut: func(p *planner, records []data.Record) {
 			if len(records) > 0 && records[len(records)-1].OriginalOffset == 19 {
-				p.context().Pause(r.tp)
+				if err := p.context().Pause(r.tp); err != nil {
+					t.Error(err)
+				}
 			}
 		}}, nil)
 		p.awaitPosition(20)
 		r.add(5)
 		r.deleteBefore(23)
-		p.context().Resume(r.tp)
+		if err := p.context().Resume(r.tp); err != nil {
+			t.Error(err)
+		}
 		p.want("records_deleted 20-22=3")
 	})
 }

@@ -14,12 +14,12 @@ import (
 
 // Converter converts keys or values. It is not safe for concurrent use.
 type Converter struct {
-	nullCounter
-	m         *Mapping
-	r         *registry.Resolver
-	validate  bool
-	indent    bool
-	cacheSize int
+	nullCounter //nolint:unused // package nulls finds it by a promoted method
+	m           *Mapping
+	r           *registry.Resolver
+	validate    bool
+	indent      bool
+	cacheSize   int
 
 	written *data.SchemaCache[*written]
 	read    map[readKey]*read
@@ -29,7 +29,7 @@ type Converter struct {
 }
 
 // nullCounter counts the NULLs that are replaced while reading. The alias keeps the embedded field unexported.
-type nullCounter = nulls.Holder
+type nullCounter = nulls.Holder //nolint:unused // see the field
 
 // written is what is kept for a schema that was written.
 type written struct {
