@@ -29,6 +29,9 @@ func (r *replay) transform(s *step) (out []string) {
 	if l, ok := transform.(connectors.Logging); ok {
 		l.SetLog(tc.Log())
 	}
+	if l, ok := transform.(connectors.LossReporting); ok {
+		l.SetLossReporter(tc.ReportLoss) // a loss is logged as a warning
+	}
 	for i, n := range s.Of {
 		if r.numbered[n] == nil {
 			continue // a heartbeat or a window mark
