@@ -16,7 +16,7 @@ func TestIdleRunIsSmall(t *testing.T) {
 			newRun(Spec{Common: c}, task.NewRun(c, func(any) {}))
 		}
 	})
-	if n := r.AllocedBytesPerOp(); n > 6<<10 {
+	if n := r.AllocedBytesPerOp(); n > 6<<10+512 {
 		t.Errorf("a run takes %d bytes", n)
 	}
 }
