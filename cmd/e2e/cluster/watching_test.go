@@ -133,6 +133,9 @@ func TestWatching(t *testing.T) {
 	})
 
 	asked.Request(202, "PUT", harness.ConnectorPath(sink)+"/resume", nil)
+	// The metric of findings has a series only while there is one.
+	asked.Request(200, "POST", harness.ConnectorPath(source)+"/findings", map[string]any{
+		"findings": []map[string]string{{"kind": "loss", "code": "other", "message": "Lines are missing."}}})
 	harness.Eventually(t, func() string { return dashboardsLack(t, c) })
 
 	var events []struct{ What, Text, From, Node string }
