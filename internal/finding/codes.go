@@ -65,6 +65,11 @@ const (
 	FilterIgnored      = "filter_ignored"
 )
 
+// The codes of the MongoDB sink.
+const (
+	IndexMissing = "index_missing"
+)
+
 // The codes of the S3, search and HTTP connectors.
 const (
 	FieldsDropped    = "fields_dropped"
