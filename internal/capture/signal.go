@@ -30,6 +30,8 @@ type Response struct {
 	ID      string   `json:"id"`      // set by the worker
 	Message string   `json:"message"` // one sentence for the user
 	Tables  []string `json:"tables"`  // the tables to which the signal applies
+	// Pending reports that a [Settle] or [Resend] signal must be repeated.
+	Pending bool `json:"pending,omitempty"`
 }
 
 // Handler handles a signal. It succeeds only after an offset that contains the request has been stored, and it returns
