@@ -26,6 +26,9 @@ func ownErrors(config map[string]string) map[string]error {
 				allowed[1])
 		}
 	}
+	if err := commonconfig.Check(config, commonconfig.VerifyInterval); err != nil {
+		out[commonconfig.VerifyInterval] = err
+	}
 	rules := commonconfig.Parse(config).Placement
 	if _, _, err := placement.ParseRules(rules.Require, ""); err != nil {
 		out["placement.require"] = err

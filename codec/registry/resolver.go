@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupeio/troupe/codec"
 	"github.com/troupeio/troupe/codec/configdef"
+	"github.com/troupeio/troupe/internal/drafts"
 )
 
 // Compatible says what hinders a reader with one schema from reading what another
@@ -149,6 +150,10 @@ func (r *Resolver) Write(topic, record string, s *Schema) (*Registered, error) {
 func (r *Resolver) write(subject string, s *Schema) (*Registered, error) {
 	name := wording[r.typ].name
 	switch {
+	case r.autoRegister && drafts.Of(r.ctx) != nil:
+		if _, err := r.Client.Lookup(r.ctx, subject, s, r.normalize); IsNotFound(err) {
+			return &Registered{ID: drafts.Of(r.ctx).Add(s), Subject: subject, Schema: s}, nil
+		}
 	case r.autoRegister:
 		id, err := r.Client.Register(r.ctx, subject, s, r.normalize)
 		if refused, ok := errors.AsType[*Error](err); ok && refused.Status == CodeIncompatible {
@@ -229,6 +234,9 @@ func refsText(refs []Reference) string {
 
 // Read returns the schema of a record that was read, by the id in its header.
 func (r *Resolver) Read(topic string, id int) (*Schema, error) {
+	if s, ok := drafts.Of(r.ctx).Get(id).(*Schema); ok {
+		return s, nil
+	}
 	subject := ""
 	if r.strategy.class == TopicNameStrategy {
 		// As Confluent's deserializers: the subject tells registries with contexts

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 // Unread is a setting of a connector that nothing reads, most likely a slip of the pen.
@@ -82,7 +83,8 @@ func (f *finder) ofPart(key, between string) (unread *Unread, ok bool) {
 
 // placementSettings are Troupe's own, which every connector has.
 var placementSettings = []string{"placement.require", "placement.avoid", "placement.weight", connectors.PreferSetting, "plugin.host.isolation", "plugin.host.memory",
-	"errors.deadletterqueue.preview", "errors.deadletterqueue.timestamp", "tap.preview", ThrottleRecords, ThrottleBytes}
+	"errors.deadletterqueue.preview", "errors.deadletterqueue.timestamp", "tap.preview", ThrottleRecords, ThrottleBytes,
+	commonconfig.VerifyInterval, commonconfig.VerifyIgnore}
 
 // frameworkNames are the settings of every source and of every sink. A node that takes over
 // others' work starts many connectors at once.

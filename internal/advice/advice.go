@@ -69,6 +69,7 @@ const (
 	ActionSnapshot     Action = "snapshot"      // start an incremental snapshot of Tables
 	ActionResetOffsets Action = "reset_offsets" // stop the connector, reset its offsets and resume it
 	ActionDismiss      Action = "dismiss"       // dismiss the finding with the ID Finding
+	ActionRepair       Action = "repair"        // verify the sink, and send the differing rows again
 )
 
 // Cure is one way to fix a problem. Following it must not lose or garble records, except for [ActionDiscard].

@@ -3,6 +3,7 @@
 package commonconfig
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -25,7 +26,12 @@ const (
 	TapPreview          = "tap.preview"
 	Boundary            = "transaction.boundary"
 	BoundaryInterval    = "transaction.boundary.interval.ms"
+	VerifyInterval      = "troupe.verify.interval.ms"
+	VerifyIgnore        = "troupe.verify.ignore.columns"
 )
+
+// maxMillis is the longest [time.Duration] in milliseconds.
+const maxMillis = math.MaxInt64 / int64(time.Millisecond)
 
 // Settings are the parsed common settings of a connector. Lists have no blank or repeated elements.
 type Settings struct {
@@ -49,6 +55,9 @@ type Settings struct {
 
 	RecordsPerSecond, BytesPerSecond int64 // 0 for no limit
 	TapText                          bool  // the tap shows the text of records
+
+	VerifyInterval time.Duration // between the scheduled runs of troupe verify; 0 for none
+	VerifyIgnore   []string      // the columns that it does not compare
 }
 
 // Errors are the errors.* settings, apart from the dead letter queue.
@@ -86,6 +95,7 @@ var definition = sync.OnceValue(func() *configdef.Def {
 		{Name: "placement.require", Type: configdef.String},
 		{Name: "placement.avoid", Type: configdef.String},
 		{Name: "placement.weight", Type: configdef.Double},
+		{Name: VerifyInterval, Type: configdef.Long, Default: "0", Validator: configdef.AtLeast(0)},
 	}
 	return configdef.New(slices.Concat(CommonKeys(), SourceKeys(), SinkKeys(), ThrottleKeys(), unlisted)...)
 })
@@ -135,6 +145,8 @@ func Parse(config map[string]string) Settings {
 		RecordsPerSecond: max(0, number(ThrottleRecords)),
 		BytesPerSecond:   max(0, number(ThrottleBytes)),
 		TapText:          word(TapPreview) == "text",
+		VerifyInterval:   time.Duration(min(max(0, number(VerifyInterval)), maxMillis)) * time.Millisecond,
+		VerifyIgnore:     List(config[VerifyIgnore]),
 	}
 	if given(config, BoundaryInterval) != nil {
 		s.BoundaryInterval = new(millis(BoundaryInterval))

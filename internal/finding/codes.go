@@ -17,6 +17,7 @@ const (
 	RecordsSkipped     = "records_skipped"
 	DeadLettersDeleted = "dead_letters_deleted"
 	RecordsUnaccounted = "records_unaccounted"
+	CopyDiffers        = "copy_differs"
 )
 
 // The codes of converters and transforms.
