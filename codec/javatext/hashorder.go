@@ -5,18 +5,23 @@ import (
 	"unicode/utf16"
 )
 
+// HashCode returns the bits of Java's String.hashCode.
+func HashCode(s string) (h uint32) {
+	for _, r := range s {
+		if r > 0xffff {
+			high, low := utf16.EncodeRune(r)
+			h, r = 31*h+uint32(high), low
+		}
+		h = 31*h + uint32(r)
+	}
+	return h
+}
+
 // HashOrder returns the names in the order in which a java.util.HashMap with that many
 // buckets, a power of two, iterates over them when it took them in the given order.
 func HashOrder(names []string, buckets int) []string {
 	bucket := func(s string) int {
-		h := uint32(0)
-		for _, r := range s {
-			if r > 0xffff {
-				high, low := utf16.EncodeRune(r)
-				h, r = 31*h+uint32(high), low
-			}
-			h = 31*h + uint32(r)
-		}
+		h := HashCode(s)
 		return int(h^h>>16) & (buckets - 1)
 	}
 	out := slices.Clone(names)

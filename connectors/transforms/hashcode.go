@@ -5,9 +5,9 @@ import (
 	"math"
 	"math/bits"
 	"slices"
-	"unicode/utf16"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/codec/javatext"
 )
 
 // hashCode returns the hash code of a value's Java object. Bytes count as a ByteBuffer, which Debezium uses for binary
@@ -32,9 +32,7 @@ func hashCode(v data.Value) (h uint32) {
 		}
 		return 1237
 	case data.KindString:
-		for _, unit := range utf16.Encode([]rune(v.Str())) {
-			h = 31*h + uint32(unit)
-		}
+		return javatext.HashCode(v.Str())
 	case data.KindBytes:
 		h = 1
 		for _, b := range slices.Backward(v.Bytes()) {
