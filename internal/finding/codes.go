@@ -82,6 +82,7 @@ const (
 	ObjectsIgnored   = "objects_ignored"
 	ArchiveGap       = "archive_gap"
 	RestoreExpires   = "restore_expires"
+	RestoreUnchecked = "restore_unchecked"
 	TombstoneOrder   = "tombstone_order"
 	DocumentsDropped = "documents_dropped"
 	DateAsDays       = "date_as_days"
