@@ -26,6 +26,9 @@ const (
 	SchemaContentSetting = "schema.content"
 )
 
+// signedZeroSetting keeps the sign of -0.0 in a float field. Kafka Connect reads it as 0.
+const signedZeroSetting = "troupe.signed.zero"
+
 // Converter converts keys, values or headers. It is not safe for concurrent use.
 type Converter struct {
 	nullCounter
@@ -83,6 +86,9 @@ func New(config map[string]string, _ bool) (*Converter, error) {
 	}
 	c.numericDecimal = format == "NUMERIC"
 	if c.replaceNull, err = s.Bool(ReplaceNullSetting, true); err != nil {
+		return nil, err
+	}
+	if c.rd.signedZero, err = s.Bool(signedZeroSetting, false); err != nil {
 		return nil, err
 	}
 	c.cacheSize = max(c.cacheSize, 1)

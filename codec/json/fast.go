@@ -113,7 +113,8 @@ type reader struct {
 	replaced   replacements
 	undeclared []*data.Schema // the struct schema of each dropped member of the current document
 
-	keepLong bool // see [Converter.KeepLongNumbers]
+	keepLong   bool // see [Converter.KeepLongNumbers]
+	signedZero bool // see [signedZeroSetting]
 }
 
 // begin makes the reader ready for a document.
@@ -176,6 +177,9 @@ func (r *reader) value(d *decoder) (v data.Value, ok bool) {
 	case data.Float32, data.Float64:
 		if c != '-' && (c < '0' || c > '9') || !r.number() {
 			return v, false
+		}
+		if r.signedZero && c == '-' {
+			return negativeFloat(d.typ, r.lit()), true
 		}
 		if d.typ == data.Float32 {
 			return data.OfFloat32(float32Of(r.lit())), true

@@ -82,6 +82,14 @@ func float32Of(lit []byte) float32 {
 	return float32(f)
 }
 
+// negativeFloat returns the float in lit, which starts with a minus. A zero keeps that sign.
+func negativeFloat(t data.Type, lit []byte) data.Value {
+	if t == data.Float32 {
+		return data.OfFloat32(-float32Of(lit[1:]))
+	}
+	return data.OfFloat64(-float64Of(lit[1:]))
+}
+
 // decimalOf returns the number in lit as new BigDecimal(text) has it.
 func decimalOf(lit []byte) *data.Decimal {
 	digits := make([]byte, 0, len(lit))

@@ -30,6 +30,9 @@ func (c *Converter) convert(s *data.Schema, n *node) (data.Value, error) {
 	}
 	num := n.typ == numberNode
 	lit := n.text
+	if t := s.Type(); c.rd.signedZero && num && lit[0] == '-' && (t == data.Float32 || t == data.Float64) {
+		return negativeFloat(t, lit), nil
+	}
 	switch s.Type() {
 	case data.Boolean:
 		return data.OfBool(n.typ == booleanNode && n.b), nil
