@@ -21,7 +21,7 @@ func Plugin(d *Dialect) connectors.Plugin {
 		Def:           func() *configdef.Def { return d.Def() },
 		Lacks:         func(config map[string]string) error { return lacks(d, config) },
 		Yields:        func(string, map[string]string) bool { return true },
-		NewConnector:  func() connectors.Connector { return &connector{dialect: d} },
+		NewConnector:  d.newConnector,
 		NewSourceTask: func() connectors.SourceTask { return &task{dialect: d} },
 	}
 }
@@ -47,25 +47,35 @@ func lacks(d *Dialect, config map[string]string) error {
 	return nil
 }
 
-// connector has one task, whatever tasks.max is.
-type connector struct {
+func (d *Dialect) newConnector() connectors.Connector {
+	if d.Documents {
+		return &logConnector{dialect: d}
+	}
+	return &connector{logConnector{dialect: d}}
+}
+
+// connector is the connector of a relational database.
+type connector struct{ logConnector }
+
+// logConnector has the methods that suit any database's log. It has one task, whatever tasks.max is.
+type logConnector struct {
 	dialect *Dialect
 	config  map[string]string
 }
 
 var (
-	_ contract.OfflineValidator = (*connector)(nil)
-	_ contract.Warner           = (*connector)(nil)
-	_ contract.JarReplacement   = (*connector)(nil)
-	_ connectors.RiskAssessor   = (*connector)(nil)
-	_ contract.Explainer        = (*connector)(nil)
+	_ contract.OfflineValidator = (*logConnector)(nil)
+	_ contract.Warner           = (*logConnector)(nil)
+	_ contract.JarReplacement   = (*logConnector)(nil)
+	_ connectors.RiskAssessor   = (*logConnector)(nil)
+	_ contract.Explainer        = (*logConnector)(nil)
 	_ capture.Claimant          = (*connector)(nil)
 	_ capture.Cleaner           = (*connector)(nil)
-	_ capture.Inspector         = (*connector)(nil)
+	_ capture.Inspector         = (*logConnector)(nil)
 )
 
 // Start implements [connectors.Connector].
-func (c *connector) Start(_ context.Context, cc connectors.ConnectorContext, config map[string]string) (err error) {
+func (c *logConnector) Start(_ context.Context, cc connectors.ConnectorContext, config map[string]string) (err error) {
 	if _, _, err := open(c.dialect, config); err != nil {
 		return connectors.ConfigError("%w", err)
 	}
@@ -98,7 +108,7 @@ func withRelease(config map[string]string, jar string) (map[string]string, error
 }
 
 // ValidateReplacing returns, by setting, what keeps the connector from replacing the installed jar of a version.
-func (c *connector) ValidateReplacing(jar string, config map[string]string) map[string][]string {
+func (c *logConnector) ValidateReplacing(jar string, config map[string]string) map[string][]string {
 	if _, err := withRelease(config, jar); err != nil {
 		return map[string][]string{ReleaseSetting: {err.Error()}}
 	}
@@ -106,27 +116,27 @@ func (c *connector) ValidateReplacing(jar string, config map[string]string) map[
 }
 
 // TaskConfigs implements [connectors.Connector].
-func (c *connector) TaskConfigs(context.Context, int) ([]map[string]string, error) {
+func (c *logConnector) TaskConfigs(context.Context, int) ([]map[string]string, error) {
 	return []map[string]string{c.config}, nil
 }
 
 // Stop implements [connectors.Connector].
-func (c *connector) Stop(context.Context) error { return nil }
+func (c *logConnector) Stop(context.Context) error { return nil }
 
 // ExactlyOnceSupport implements [connectors.ExactlyOnceSupport].
-func (c *connector) ExactlyOnceSupport(map[string]string) bool { return true }
+func (c *logConnector) ExactlyOnceSupport(map[string]string) bool { return true }
 
 // CanDefineTransactionBoundaries implements [connectors.ExactlyOnceSupport].
-func (c *connector) CanDefineTransactionBoundaries(map[string]string) bool { return true }
+func (c *logConnector) CanDefineTransactionBoundaries(map[string]string) bool { return true }
 
 // AlterOffsets implements [connectors.OffsetAlterer]. It reports false because a slot or a schema history does not
 // move with the offset. The task checks the offset when it starts.
-func (c *connector) AlterOffsets(context.Context, map[string]string, []connectors.PartitionOffset) (bool, error) {
+func (c *logConnector) AlterOffsets(context.Context, map[string]string, []connectors.PartitionOffset) (bool, error) {
 	return false, nil
 }
 
 // Validate implements [connectors.Validator].
-func (c *connector) Validate(ctx context.Context, config map[string]string) (map[string][]string, error) {
+func (c *logConnector) Validate(ctx context.Context, config map[string]string) (map[string][]string, error) {
 	db, messages := c.check(config)
 	if v, ok := db.(validator); ok {
 		return v.Validate(ctx), nil
@@ -135,13 +145,13 @@ func (c *connector) Validate(ctx context.Context, config map[string]string) (map
 }
 
 // ValidateOffline is Validate without the checks that need the database.
-func (c *connector) ValidateOffline(config map[string]string) map[string][]string {
+func (c *logConnector) ValidateOffline(config map[string]string) map[string][]string {
 	_, messages := c.check(config)
 	return messages
 }
 
 // check returns the database, or the errors that the definition of the settings does not report itself.
-func (c *connector) check(config map[string]string) (Database, map[string][]string) {
+func (c *logConnector) check(config map[string]string) (Database, map[string][]string) {
 	if _, err := c.dialect.Def().Parse(config); err != nil {
 		return nil, nil
 	}
@@ -154,13 +164,13 @@ func (c *connector) check(config map[string]string) (Database, map[string][]stri
 		messages[e.Name] = append(messages[e.Name], e.Message)
 	}
 	if len(messages) == 0 {
-		messages["database.hostname"] = []string{err.Error()}
+		messages[c.dialect.terms().address] = []string{err.Error()}
 	}
 	return nil, messages
 }
 
 // Warnings returns warnings about a valid configuration. It does not connect.
-func (c *connector) Warnings(config map[string]string) []string {
+func (c *logConnector) Warnings(config map[string]string) []string {
 	db, _ := c.check(config)
 	if w, ok := db.(warner); ok {
 		// The driver takes database.history.* for unknown parameters, and Explain has the better message.
@@ -173,7 +183,7 @@ func (c *connector) Warnings(config map[string]string) []string {
 }
 
 // Risks implements [connectors.RiskAssessor].
-func (c *connector) Risks(config map[string]string) []connectors.Finding {
+func (c *logConnector) Risks(config map[string]string) []connectors.Finding {
 	risks := ignoredFilters(c.dialect, config)
 	db, _ := c.check(config)
 	if a, ok := db.(assessor); ok {
@@ -183,7 +193,7 @@ func (c *connector) Risks(config map[string]string) []connectors.Finding {
 }
 
 // Inspect implements [capture.Inspector].
-func (c *connector) Inspect(ctx context.Context, config map[string]string,
+func (c *logConnector) Inspect(ctx context.Context, config map[string]string,
 	offsets ...connectors.PartitionOffset) (capture.Findings, error) {
 	s, db, err := open(c.dialect, config)
 	i, ok := db.(inspector)

@@ -16,6 +16,7 @@ type Dialect struct {
 	Name             string // source.connector
 	Metric           string // the label "plugin" of the metrics
 	Binlog           bool   // MySQL or MariaDB
+	Documents        bool   // it has collections instead of tables, and a connection string instead of a host
 	Port             int    // the default of database.port
 	SourceMaker      string // the default of sourceinfo.struct.maker
 
@@ -26,6 +27,26 @@ type Dialect struct {
 	// Track returns the captured tables of an offset, which may be nil.
 	Track func(s *Settings, offset *data.MapValue) ([]tablecopy.Tracked, error)
 }
+
+// terms are the names that differ between databases of tables and databases of documents.
+type terms struct {
+	unit           string // what a [TableID] names
+	partitionKey   string // in the source partition
+	address, login string // settings
+}
+
+func (d *Dialect) terms() terms {
+	if d.Documents {
+		return terms{"collection", "server_id", d.Name + ".connection.string", "the user"}
+	}
+	return terms{"table", "server", "database.hostname", "database.user"}
+}
+
+// includeSetting returns the setting that selects the tables or collections.
+func (d *Dialect) includeSetting() string { return d.terms().unit + ".include.list" }
+
+// hasSchemas reports whether the first part of a [TableID] is a schema. Otherwise it is a database.
+func (d *Dialect) hasSchemas() bool { return !d.Binlog && !d.Documents }
 
 // Database opens sessions. It may also implement the optional interfaces below.
 type Database interface {

@@ -33,7 +33,7 @@ func successorOf(setting string) (name string, isFilter bool) {
 		return "schema.history.internal." + rest, false
 	}
 	level, list, _ := strings.Cut(setting, ".")
-	if !slices.Contains([]string{"database", "schema", "table", "column"}, level) {
+	if !slices.Contains([]string{"database", "schema", "table", "column", "collection", "field"}, level) {
 		return "", false
 	}
 	switch list {
@@ -48,13 +48,13 @@ func successorOf(setting string) (name string, isFilter bool) {
 // ignoredFilters returns a risk for each filter of Debezium 1 whose successor is not set.
 func ignoredFilters(d *Dialect, config map[string]string) (risks []connectors.Finding) {
 	unused := "database." // the level that this kind of server does not filter
-	if d.Binlog {
+	if !d.hasSchemas() {
 		unused = "schema."
 	}
 	for _, old := range slices.Sorted(maps.Keys(config)) {
 		name, isFilter := successorOf(old)
 		if !isFilter || strings.HasPrefix(old, unused) || strings.TrimSpace(config[old]) == "" ||
-			strings.TrimSpace(config[name]) != "" {
+			strings.TrimSpace(config[name]) != "" || documentLevel(old) && !d.Documents {
 			continue
 		}
 		risks = append(risks, connectors.Finding{Code: finding.FilterIgnored, Subject: old,
@@ -65,8 +65,12 @@ func ignoredFilters(d *Dialect, config map[string]string) (risks []connectors.Fi
 	return risks
 }
 
+func documentLevel(filter string) bool {
+	return strings.HasPrefix(filter, "collection.") || strings.HasPrefix(filter, "field.")
+}
+
 // Explain implements [contract.Explainer].
-func (c *connector) Explain(config map[string]string, setting string) (read bool, why string) {
+func (c *logConnector) Explain(config map[string]string, setting string) (read bool, why string) {
 	if name, _ := successorOf(setting); name != "" && c.dialect.Def().Key(setting) == nil {
 		return false, "it is a setting of Debezium 1; its successor is " + name
 	}

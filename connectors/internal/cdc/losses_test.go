@@ -59,10 +59,10 @@ func TestToleratedChangesAreLosses(t *testing.T) {
 func TestNoMatchSuggestsTheWholeName(t *testing.T) {
 	all := []TableID{{"public", "orders"}, {"public", "a,b"}, {"public", "twice"}, {"other", "twice"}}
 	for list, want := range map[string]string{"orders": "public.orders", `a\,b`: `public.a\,b`, "twice": "", "x": ""} {
-		f := settingsOf(t, includeSetting+"="+list).NoMatch(all)
-		if f == nil || f.Cure.Settings[includeSetting] != want {
+		f := settingsOf(t, "table.include.list="+list).NoMatch(all)
+		if f == nil || f.Cure.Settings["table.include.list"] != want {
 			t.Errorf("%s: got %+v, want %q", list, f, want)
-		} else if want != "" && settingsOf(t, includeSetting+"="+want).NoMatch(all) != nil {
+		} else if want != "" && settingsOf(t, "table.include.list="+want).NoMatch(all) != nil {
 			t.Errorf("%s: the cure %s matches no table", list, want)
 		}
 	}

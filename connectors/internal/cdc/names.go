@@ -17,7 +17,7 @@ var (
 
 const longestTopic = 249
 
-// TableID names a table. Schema is PostgreSQL's schema, or the database of MySQL and MariaDB.
+// TableID names a table. Schema is PostgreSQL's schema, or the database of other servers.
 type TableID struct{ Schema, Name string }
 
 // String returns "schema.table", the form that filters match.
@@ -39,7 +39,7 @@ func (s *Settings) Topic(id TableID) string {
 func (s *Settings) topic(id TableID) (topic, original string) {
 	strategy := s.Values.Class("topic.naming.strategy")
 	parts := []string{s.Prefix, id.Schema, id.Name}
-	if !s.Dialect.Binlog && strings.Contains(strategy, ".Default") {
+	if s.Dialect.hasSchemas() && strings.Contains(strategy, ".Default") {
 		parts = []string{s.Prefix, id.Name}
 	}
 	original = strings.Join(parts, s.Values.String("topic.delimiter"))

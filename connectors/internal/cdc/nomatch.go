@@ -13,8 +13,6 @@ import (
 	"github.com/troupeio/troupe/internal/finding"
 )
 
-const includeSetting = "table.include.list"
-
 // waits passes the waits of a task to the worker, which keeps only one. It is safe for concurrent use.
 type waits struct {
 	mu      sync.Mutex
@@ -68,14 +66,15 @@ func (s *Settings) NoMatch(all []TableID) *connectors.Finding {
 			meant = append(meant, literalPattern(id.Schema)+"."+literalPattern(id.Name))
 		}
 	}
-	found := "the user sees no table"
+	unit, includeSetting := s.Dialect.terms().unit, s.Dialect.includeSetting()
+	found := "the user sees no " + unit
 	if len(names) > 0 {
 		found = "the database has " + listing.Names(names)
 	}
 	f := &connectors.Finding{Code: finding.NoTableMatches, Subject: includeSetting,
-		Message: "No table matches " + includeSetting + " and the other filters; " + found + ".",
-		Cure: advice.Edit("Create the table, or correct "+includeSetting+" and take a snapshot of the existing rows. "+
-			"Each pattern must match a whole name, including the schema or database.", includeSetting)}
+		Message: "No " + unit + " matches " + includeSetting + " and the other filters; " + found + ".",
+		Cure: advice.Edit("Create the "+unit+", or correct "+includeSetting+" and take a snapshot of the existing "+
+			"rows. Each pattern must match a whole name, including the schema or database.", includeSetting)}
 	// With more tables than patterns, a name occurs in several schemas and the user must choose.
 	if len(meant) > 0 && len(meant) <= len(s.tables.include) {
 		list := strings.Join(meant, ",")
@@ -93,14 +92,15 @@ func (s *Settings) UnusedPatterns(all []TableID) []connectors.Finding {
 			captured = append(captured, id.String())
 		}
 	}
+	terms, includeSetting := s.Dialect.terms(), s.Dialect.includeSetting()
 	unused := listing.Names(s.Patterns(includeSetting).Unused(captured))
 	if unused == "" {
 		return nil
 	}
 	return []connectors.Finding{{Code: finding.NoTableMatches, Subject: unused,
-		Message: "No captured table matches " + unused + " in " + includeSetting + ".",
+		Message: "No captured " + terms.unit + " matches " + unused + " in " + includeSetting + ".",
 		Cure: advice.Edit("Check the spelling in "+includeSetting+", the other filters, the privileges of "+
-			"database.user, and whether the table was renamed. Views are not captured.", includeSetting)}}
+			terms.login+", and whether the "+terms.unit+" was renamed. Views are not captured.", includeSetting)}}
 }
 
 // literalPattern returns the element of a list of patterns that matches only name.

@@ -122,7 +122,7 @@ func (r *Run) Guard(tables int) error {
 	err := connectors.ConfigError("the connector captures %d tables, and %s allows %d", tables, setting, limit)
 	if r.Settings.Mode("guardrail.collections.limit.action") == "fail" {
 		return advice.With(err, advice.Configuration,
-			advice.Edit("Capture fewer tables, or raise the limit.", "table.include.list", setting))
+			advice.Edit("Capture fewer tables, or raise the limit.", r.Settings.Dialect.includeSetting(), setting))
 	}
 	seldom.Log(r.Log, slog.LevelWarn, "too many tables", "err", err)
 	return nil

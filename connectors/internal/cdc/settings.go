@@ -98,30 +98,39 @@ func Parse(d *Dialect, config map[string]string) (*Settings, error) {
 		return nil, err
 	}
 	s := &Settings{Dialect: d, Raw: config, Values: v, Name: config["name"], Prefix: v.String("topic.prefix"),
-		TransactionMetadata: v.Bool("provide.transaction.metadata"), Comments: v.Bool("include.schema.comments"),
-		InitialStatements: splitStatements(v.String("database.initial.statements")),
-		tombstones:        v.Bool("tombstones.on.delete"), skipSame: v.Bool("skip.messages.without.change"),
+		TransactionMetadata: v.Bool("provide.transaction.metadata"), tombstones: v.Bool("tombstones.on.delete"),
 		metrics: &Metrics{}}
 	s.parseModes()
 	s.parseFilters()
-	s.QueryTimeout = s.Millis("database.query.timeout.ms")
-	// The validators have accepted these two.
-	s.Placeholder, _ = unavailable.Parse(v.String("unavailable.value.placeholder"))
-	s.keyRules, _ = parseKeyRules(v.String("message.key.columns"))
-	var maskErr, reselectErr error
-	s.masks, maskErr = parseMasks(config)
-	s.reselect, reselectErr = parseReselect(config)
-	if err := errors.Join(maskErr, reselectErr, unsupportedClasses(d, config)); err != nil {
+	if !d.Documents {
+		err = s.parseRelational()
+	}
+	if err := errors.Join(err, unsupportedClasses(d, config)); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
-func (s *Settings) parseModes() {
+// parseRelational parses the settings of columns and SQL connections.
+func (s *Settings) parseRelational() error {
+	v := s.Values
+	s.Comments, s.skipSame = v.Bool("include.schema.comments"), v.Bool("skip.messages.without.change")
+	s.InitialStatements = splitStatements(v.String("database.initial.statements"))
+	s.QueryTimeout = s.Millis("database.query.timeout.ms")
 	index := func(name string, values []string) int { return max(slices.Index(values, s.Mode(name)), 0) }
 	s.Decimal = DecimalMode(index("decimal.handling.mode", decimalModes))
 	s.Binary = BinaryMode(index("binary.handling.mode", binaryModes))
 	s.Time = TimeMode(index("time.precision.mode", timeModes))
+	// The validators have accepted these two.
+	s.Placeholder, _ = unavailable.Parse(v.String("unavailable.value.placeholder"))
+	s.keyRules, _ = parseKeyRules(v.String("message.key.columns"))
+	var maskErr, reselectErr error
+	s.masks, maskErr = parseMasks(s.Raw)
+	s.reselect, reselectErr = parseReselect(s.Raw)
+	return errors.Join(maskErr, reselectErr)
+}
+
+func (s *Settings) parseModes() {
 	if s.Mode(ReleaseSetting) == "3.4" {
 		s.Release = Release34
 	}
@@ -138,10 +147,10 @@ func (s *Settings) parseModes() {
 
 func (s *Settings) parseFilters() {
 	s.schemas = s.Filter("schema.include.list", "schema.exclude.list")
-	if s.Dialect.Binlog {
+	if !s.Dialect.hasSchemas() {
 		s.schemas = s.Filter("database.include.list", "database.exclude.list")
 	}
-	s.tables = s.Filter("table.include.list", "table.exclude.list")
+	s.tables = s.Filter(s.Dialect.includeSetting(), s.Dialect.terms().unit+".exclude.list")
 	s.columns = s.Filter("column.include.list", "column.exclude.list")
 	s.typedColumns = s.Patterns("column.propagate.source.type")
 	s.typedTypes = s.Patterns("datatype.propagate.source.type")
@@ -209,18 +218,22 @@ func (s *Settings) Captures(id TableID) bool {
 	if s.IsSignalTable(id) {
 		return true
 	}
-	if !s.Dialect.Binlog && id.Name == "spatial_ref_sys" && s.Values.Bool("table.ignore.builtin") { // of PostGIS
+	if s.Dialect.hasSchemas() && id.Name == "spatial_ref_sys" && s.Values.Bool("table.ignore.builtin") { // of PostGIS
 		return false
 	}
 	return s.CapturesSchema(id.Schema) && s.tables.Allows(id.String())
 }
 
-// CapturesSchema reports whether the filters select a schema of PostgreSQL or a database of the binlog.
+// CapturesSchema reports whether the filters select a schema of PostgreSQL or a database of another server.
 func (s *Settings) CapturesSchema(name string) bool {
-	return !(s.Values.Bool("table.ignore.builtin") && s.isBuiltIn(name)) && s.schemas.Allows(name)
+	ignoreBuiltIn := s.Dialect.Documents || s.Values.Bool("table.ignore.builtin")
+	return !(ignoreBuiltIn && s.isBuiltIn(name)) && s.schemas.Allows(name)
 }
 
 func (s *Settings) isBuiltIn(schema string) bool {
+	if s.Dialect.Documents {
+		return schema == "admin" || schema == "config" || schema == "local"
+	}
 	if s.Dialect.Binlog {
 		return slices.Contains([]string{"mysql", "performance_schema", "sys", "information_schema"},
 			strings.ToLower(schema))

@@ -124,7 +124,7 @@ func TestReleaseFollowsTheInstalledJar(t *testing.T) {
 		{"2.7.3.Final", "3.4", "3.4.0.Final"},
 		{"2.7.3.Final", "", ""},
 	} {
-		conn := &connector{dialect: fakeDialect(nil)}
+		conn := &logConnector{dialect: fakeDialect(nil)}
 		err := conn.Start(t.Context(), withJar{connectortest.NewContext(t), c.jar},
 			configOf(ReleaseSetting+"="+c.setting))
 		tk := &task{dialect: fakeDialect(&fakeDatabase{})}

@@ -57,7 +57,7 @@ func (t *task) Start(ctx context.Context, tc connectors.SourceTaskContext, confi
 		return connectors.ConfigError("%w", err)
 	}
 	t.context, t.settings.taskContext, t.headers = tc, tc, contextHeaders(t.settings)
-	t.out = newOutbox(data.NewStringMap("server", data.OfString(t.settings.Prefix)))
+	t.out = newOutbox(data.NewStringMap(t.dialect.terms().partitionKey, data.OfString(t.settings.Prefix)))
 	offset, err := tc.Offsets().Offset(ctx, t.out.partition)
 	if err != nil {
 		return connectors.Errorf("reading the stored offset: %w", err)

@@ -26,7 +26,7 @@ func (c *connector) Topics(config map[string]string) (func(schema, table string)
 // ownOffset returns the offset that belongs to the topic prefix, or nil.
 func (s *Settings) ownOffset(offsets []connectors.PartitionOffset) *data.MapValue {
 	for _, o := range offsets {
-		if server, _ := o.Partition.Get("server"); server.Equal(data.OfString(s.Prefix)) {
+		if server, _ := o.Partition.Get(s.Dialect.terms().partitionKey); server.Equal(data.OfString(s.Prefix)) {
 			return o.Offset
 		}
 	}
