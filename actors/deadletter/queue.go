@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/kafkajob"
 	"github.com/troupeio/troupe/internal/retry"
 )
 
@@ -99,7 +100,7 @@ type Queue struct {
 	Starts, Ends map[int32]int64 // offsets by partition
 
 	client *kgo.Client
-	reader *kafkaclient.RangeReader
+	reader *kafkajob.RangeReader
 }
 
 // Span is a range of offsets. To is exclusive.
@@ -115,7 +116,7 @@ func OpenQueue(ctx context.Context, cl *kgo.Client, topic string) (_ *Queue, err
 	}()
 	adm := kadm.NewClient(cl)
 	q := &Queue{Topic: topic, Starts: make(map[int32]int64), Ends: make(map[int32]int64),
-		client: cl, reader: kafkaclient.NewRangeReader(cl)}
+		client: cl, reader: kafkajob.NewRangeReader(cl)}
 	topics, err := adm.ListTopics(ctx, q.Topic)
 	if err != nil {
 		return nil, kafkaclient.RequestError("asking for topic "+q.Topic, err)
@@ -170,11 +171,11 @@ func (q *Queue) Read(ctx context.Context, windows map[int32]Span, take func(*kgo
 
 // Fetch reads the start of at least one window. It advances the windows, and deletes those that are finished.
 func (q *Queue) Fetch(ctx context.Context, windows map[int32]Span) (records []*kgo.Record, err error) {
-	var ranges []kafkaclient.Range
+	var ranges []kafkajob.Range
 	longest := int64(0)
 	for part, s := range windows {
 		tp := connectors.TopicPartition{Topic: q.Topic, Partition: part}
-		ranges = append(ranges, kafkaclient.Range{TopicPartition: tp, From: s.From, To: s.To})
+		ranges = append(ranges, kafkajob.Range{TopicPartition: tp, From: s.From, To: s.To})
 		longest = max(longest, s.To-s.From)
 	}
 	size := int32(min(longest, letterFetchBytes/letterBytes) * letterBytes)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupeio/troupe/actors/kafkaclient"
+	"github.com/troupeio/troupe/internal/kafkajob"
 )
 
 // TestLettersOfASilentBroker: letters that can't be read are not taken for compacted away.
@@ -26,7 +26,7 @@ func TestLettersOfASilentBroker(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		q := &Queue{Topic: "dead", client: cl, reader: kafkaclient.NewRangeReader(cl)}
+		q := &Queue{Topic: "dead", client: cl, reader: kafkajob.NewRangeReader(cl)}
 		err = q.Read(t.Context(), map[int32]Span{0: {0, 10}}, func(*kgo.Record) {})
 		q.Close()
 		if err == nil || !strings.Contains(err.Error(), "topic dead") {

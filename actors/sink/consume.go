@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/actors/stats"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/kafkajob"
 )
 
 // consumeLoop polls the client and sends batches to the stages. Its goroutine owns its fields.
@@ -137,7 +138,7 @@ func (r *consumeLoop) dispatch(fs kgo.Fetches, dropped []int) {
 		end := partEnd{tp: tp, first: p.Records[0].Offset, next: last.Offset + 1, epoch: last.LeaderEpoch, gen: r.genOf(tp, p.Records[0].Offset), stamp: p.Records[0].Timestamp.UnixMilli()}
 		end.from, end.to, end.logStart = i, i+len(p.Records), p.LogStartOffset
 		e.ends = append(e.ends, end)
-		r.Metrics.Lag.Fetched(end.lag(), kafkaclient.VisibleEnd(&p.FetchPartition, r.member.readCommitted))
+		r.Metrics.Lag.Fetched(end.lag(), kafkajob.VisibleEnd(&p.FetchPartition, r.member.readCommitted))
 		for _, rec := range p.Records {
 			raw := &b.Raw[i]
 			i++

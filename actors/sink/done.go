@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/kafkajob"
 )
 
 // A worker that ends with its work has to know when a sink has done with all that its
@@ -112,7 +113,7 @@ func (r *member) knowBegin(ctx context.Context, cl *kgo.Client, offsets map[stri
 	if err != nil {
 		return fmt.Errorf("asking where partitions begin: %w", err)
 	}
-	ends, err := kafkaclient.EndOffsets(ctx, adm, kafkaclient.ReadsCommitted(cl), topics...)
+	ends, err := kafkaclient.EndOffsets(ctx, adm, kafkajob.ReadsCommitted(cl), topics...)
 	if err != nil {
 		return fmt.Errorf("asking where partitions end: %w", err)
 	}

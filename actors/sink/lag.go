@@ -11,13 +11,14 @@ import (
 
 	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/kafkajob"
 )
 
 // lagRequestTime bounds each step of a refresh, which delays the task's other periodic checks.
 const lagRequestTime = 2 * time.Second
 
-// FirstRecordsFunc is [kafkaclient.RangeReader.FirstRecords] with a client other than the task's consumer.
-type FirstRecordsFunc func(context.Context, []kafkaclient.Range) map[connectors.TopicPartition]kafkaclient.FirstRecord
+// FirstRecordsFunc is [kafkajob.RangeReader.FirstRecords] with a client other than the task's consumer.
+type FirstRecordsFunc func(context.Context, []kafkajob.Range) map[connectors.TopicPartition]kafkajob.FirstRecord
 
 // checkEnds asks Kafka for the parts of the lag that the task's own fetches do not show.
 func (r *monitor) checkEnds(parts *Parts) {
@@ -55,7 +56,7 @@ func (r *member) listEnds(ctx context.Context, parts []connectors.TopicPartition
 	defer cancel()
 	topics := slices.Collect(maps.Keys(byTopic(parts)))
 	adm := kadm.NewClient(client)
-	ends, _ := kafkaclient.EndOffsets(ctx, adm, kafkaclient.ReadsCommitted(client), topics...)
+	ends, _ := kafkaclient.EndOffsets(ctx, adm, kafkajob.ReadsCommitted(client), topics...)
 	commits := r.groupOffsets()
 	var resets kadm.ListedOffsets
 	if lag.HasNoPosition() {
@@ -105,7 +106,7 @@ func takeMarkers(out []polledEnd, fs kgo.Fetches, readCommitted bool) []polledEn
 				}
 				last := p.Records[len(p.Records)-1]
 				out = append(out, polledEnd{tp: connectors.TopicPartition{Topic: t.Topic, Partition: p.Partition},
-					next: last.Offset + 1, end: kafkaclient.VisibleEnd(p, readCommitted), marker: last.Attrs.IsControl(),
+					next: last.Offset + 1, end: kafkajob.VisibleEnd(p, readCommitted), marker: last.Attrs.IsControl(),
 					logStart: p.LogStartOffset})
 				p.Records = slices.DeleteFunc(p.Records, func(rec *kgo.Record) bool { return rec.Attrs.IsControl() })
 			}

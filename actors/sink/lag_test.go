@@ -7,11 +7,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/actors/sink"
 	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/kafkajob"
 	"github.com/troupeio/troupe/internal/testrig/tasktest"
 )
 
@@ -48,7 +48,7 @@ func TestSinkLagBehindTransactions(t *testing.T) {
 	}, func(p *sink.Parts) {
 		newClient := p.NewClient
 		p.NewClient = func(extra ...kgo.Opt) (*kgo.Client, error) { return newClient(append(extra, readCommitted)...) }
-		p.FirstRecords = kafkaclient.NewRangeReader(cl).FirstRecords
+		p.FirstRecords = kafkajob.NewRangeReader(cl).FirstRecords
 	})
 	pid := sys.Root.Spawn(sink.Props(spec, false))
 	lagIs := func(want int64) func() bool {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupeio/troupe/actors/kafkaclient"
+	"github.com/troupeio/troupe/internal/kafkajob"
 	"github.com/troupeio/troupe/internal/retry"
 	"github.com/troupeio/troupe/internal/seldom"
 )
@@ -58,7 +58,7 @@ func (r *member) join(parts *Parts) error {
 	if err != nil {
 		return err
 	}
-	r.client, r.readCommitted = client, kafkaclient.ReadsCommitted(client)
+	r.client, r.readCommitted = client, kafkajob.ReadsCommitted(client)
 	r.send = func(ctx context.Context, offsets map[string]map[int32]kgo.EpochOffset) error {
 		if err := commitOffsets(ctx, client, offsets); err != nil {
 			return err

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/kafkajob"
 )
 
 // Lag is how far a sink task is behind in the partitions that it has. It is safe for concurrent
@@ -394,7 +394,7 @@ func (l *Lag) HasNoPosition() bool {
 
 // Unread returns the backlog of each given partition whose next record the task has not seen. The backlog may hold
 // no visible record at all. A partition that is being read and has an estimate is skipped.
-func (l *Lag) Unread(parts []connectors.TopicPartition) (out []kafkaclient.Range) {
+func (l *Lag) Unread(parts []connectors.TopicPartition) (out []kafkajob.Range) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, tp := range parts {
@@ -403,14 +403,14 @@ func (l *Lag) Unread(parts []connectors.TopicPartition) (out []kafkaclient.Range
 			continue
 		}
 		if b.oldest < 0 || time.Since(b.lastRead) >= endsInterval {
-			out = append(out, kafkaclient.Range{TopicPartition: tp, From: b.put, To: b.end})
+			out = append(out, kafkajob.Range{TopicPartition: tp, From: b.put, To: b.end})
 		}
 	}
 	return out
 }
 
 // Found sets the first visible record of a backlog, unless the partition has moved since [Lag.Unread].
-func (l *Lag) Found(backlog kafkaclient.Range, first kafkaclient.FirstRecord) {
+func (l *Lag) Found(backlog kafkajob.Range, first kafkajob.FirstRecord) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := l.parts[backlog.TopicPartition]

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/kafkajob"
 )
 
 // lagFixture drives a [Lag] with one partition, in virtual time.
@@ -131,15 +131,15 @@ func TestLagWithoutFetches(t *testing.T) {
 
 		l.Listed(l.tp, 9, 5, -1)
 		l.want("with new offsets", "4 ?")
-		backlog := kafkaclient.Range{TopicPartition: l.tp, From: 5, To: 9}
-		if got := l.Unread(parts); !slices.Equal(got, []kafkaclient.Range{backlog}) {
+		backlog := kafkajob.Range{TopicPartition: l.tp, From: 5, To: 9}
+		if got := l.Unread(parts); !slices.Equal(got, []kafkajob.Range{backlog}) {
 			t.Fatalf("unread: %v", got)
 		}
-		l.Found(backlog, kafkaclient.FirstRecord{Offset: 9})
+		l.Found(backlog, kafkajob.FirstRecord{Offset: 9})
 		l.want("when they hold no record", "0 0")
 
 		l.Listed(l.tp, 20, 5, -1)
-		l.Found(l.Unread(parts)[0], kafkaclient.FirstRecord{Offset: 12, Timestamp: time.Now().Add(-time.Second)})
+		l.Found(l.Unread(parts)[0], kafkajob.FirstRecord{Offset: 12, Timestamp: time.Now().Add(-time.Second)})
 		l.want("when they hold records", "8 1")
 		if got := l.Unread(parts); got != nil {
 			t.Errorf("fetched again: %v", got)

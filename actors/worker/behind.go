@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/actors/sink"
 	"github.com/troupeio/troupe/actors/stats"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/kafkajob"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -46,7 +47,7 @@ func (w *Worker) Behind(ctx context.Context, name string, config map[string]stri
 		return nil, kafkaclient.RequestError("asking where topics begin", err)
 	}
 	var out []Behind
-	var backlogs []kafkaclient.Range
+	var backlogs []kafkajob.Range
 	for _, tp := range slices.SortedFunc(maps.Keys(ends.Offsets), stats.ComparePartitions) {
 		b := Behind{TopicPartition: tp, End: ends.Offsets[tp]}
 		from, known := committed[tp]
@@ -58,7 +59,7 @@ func (w *Worker) Behind(ctx context.Context, name string, config map[string]stri
 		case from >= b.End:
 			b.Records, b.Seconds = new(int64(0)), new(0.0)
 		default:
-			backlogs = append(backlogs, kafkaclient.Range{TopicPartition: tp, From: from, To: b.End})
+			backlogs = append(backlogs, kafkajob.Range{TopicPartition: tp, From: from, To: b.End})
 			if b.End-from > 1 { // a single offset may be just a marker
 				b.Records = new(b.End - from)
 			}
@@ -67,7 +68,7 @@ func (w *Worker) Behind(ctx context.Context, name string, config map[string]stri
 	}
 	ctx, cancel := context.WithTimeout(ctx, ageTime)
 	defer cancel()
-	found := kafkaclient.NewRangeReader(cl).FirstRecords(ctx, backlogs)
+	found := kafkajob.NewRangeReader(cl).FirstRecords(ctx, backlogs)
 	for i := range out {
 		b := &out[i]
 		first, ok := found[b.TopicPartition]
@@ -103,14 +104,14 @@ func (w *Worker) lagClient(name string, config map[string]string) (*kgo.Client, 
 
 // firstRecords returns the function for [sink.Parts.FirstRecords].
 func (w *Worker) firstRecords(name string, config map[string]string) sink.FirstRecordsFunc {
-	return func(ctx context.Context, ranges []kafkaclient.Range) map[connectors.TopicPartition]kafkaclient.FirstRecord {
+	return func(ctx context.Context, ranges []kafkajob.Range) map[connectors.TopicPartition]kafkajob.FirstRecord {
 		cl, err := w.lagClient(name, config)
 		if err != nil {
 			w.Log.Debug("the age of a sink's backlog stays unknown", "connector", name, "err", err)
 			return nil
 		}
 		defer cl.Close()
-		return kafkaclient.NewRangeReader(cl).FirstRecords(ctx, ranges)
+		return kafkajob.NewRangeReader(cl).FirstRecords(ctx, ranges)
 	}
 }
 

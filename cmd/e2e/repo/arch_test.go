@@ -20,7 +20,7 @@ const module = "github.com/troupeio/troupe/"
 var floors = []string{"codec", "connectors", "actors", "cluster", "restapi", "cmd"}
 
 // kafkaUsers create Kafka clients. The connectors among them take their options from internal/kafkaprops.
-var kafkaUsers = []string{"actors", "cluster", "cmd/doctor", "cmd/dev", "internal/kafkaprops",
+var kafkaUsers = []string{"actors", "cluster", "cmd/doctor", "cmd/dev", "internal/kafkaprops", "internal/kafkajob",
 	"connectors/internal/cdc", "connectors/mysqlcdc", workerTest}
 
 // searchServer signs requests with SigV4.
