@@ -91,13 +91,9 @@ func (w *Worker) lagClient(name string, config map[string]string) (*kgo.Client, 
 	delete(props, "group.id")
 	delete(props, "group.instance.id")
 	env := kafkaprops.Env{Logger: w.Log, ClientID: "connector-lag-consumer-" + name}
-	res, err := kafkaprops.Options(kafkaprops.Consumer, props, env)
+	cl, err := kafkajob.Open(kafkaprops.Consumer, props, env)
 	if err != nil {
 		return nil, configurationError("configuring the consumer", err)
-	}
-	cl, err := kgo.NewClient(res.Opts...)
-	if err != nil {
-		return nil, configurationError("making the consumer", err)
 	}
 	return cl, nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/codec/javaregex"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/commonconfig"
+	"github.com/troupeio/troupe/internal/kafkajob"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -66,16 +67,21 @@ func (w *Worker) Ends(ctx context.Context, name string, config map[string]string
 
 // admin makes an admin client for a sink connector. config is the connector's, resolved.
 func (w *Worker) admin(name string, config map[string]string) (*kadm.Client, error) {
-	clientID := "connector-ends-adminclient-" + name
-	res, err := kafkaprops.Options(kafkaprops.Admin, kafkaprops.AdminProps(w.Props, config, clientID), kafkaprops.Env{Logger: w.Log, ClientID: clientID})
+	cl, err := w.adminClient(config, "connector-ends-adminclient-"+name)
+	if err != nil {
+		return nil, err
+	}
+	return kadm.NewClient(cl), nil
+}
+
+// adminClient creates a client with a connector's admin properties. The caller closes it.
+func (w *Worker) adminClient(config map[string]string, clientID string) (*kgo.Client, error) {
+	cl, err := kafkajob.Open(kafkaprops.Admin, kafkaprops.AdminProps(w.Props, config, clientID),
+		kafkaprops.Env{Logger: w.Log, ClientID: clientID})
 	if err != nil {
 		return nil, configurationError("configuring the admin client", err)
 	}
-	cl, err := kgo.NewClient(res.Opts...)
-	if err != nil {
-		return nil, configurationError("making the admin client", err)
-	}
-	return kadm.NewClient(cl), nil
+	return cl, nil
 }
 
 // matching returns the topics whose names a Java pattern matches, but internal ones.

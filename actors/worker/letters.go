@@ -5,10 +5,9 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/troupeio/troupe/actors/deadletter"
 	"github.com/troupeio/troupe/internal/commonconfig"
+	"github.com/troupeio/troupe/internal/kafkajob"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -16,13 +15,9 @@ import (
 // is safe to call from any goroutine.
 func (w *Worker) OpenQueue(ctx context.Context, name string, config map[string]string) (*deadletter.Queue, error) {
 	env := kafkaprops.Env{Logger: w.Log, ClientID: "connector-letters-consumer-" + name}
-	res, err := kafkaprops.Options(kafkaprops.Consumer, letterProps(w.Props, config, name), env)
+	cl, err := kafkajob.Open(kafkaprops.Consumer, letterProps(w.Props, config, name), env)
 	if err != nil {
 		return nil, configurationError("configuring the consumer of the dead letter queue", err)
-	}
-	cl, err := kgo.NewClient(res.Opts...)
-	if err != nil {
-		return nil, configurationError("making the consumer of the dead letter queue", err)
 	}
 	return deadletter.OpenQueue(ctx, cl, commonconfig.Parse(config).DeadLetters.Topic)
 }

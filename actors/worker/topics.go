@@ -10,9 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupeio/troupe/actors/kafkaclient"
 	"github.com/troupeio/troupe/actors/source"
@@ -20,7 +18,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/commonconfig"
-	"github.com/troupeio/troupe/internal/kafkaprops"
+	"github.com/troupeio/troupe/internal/kafkajob"
 )
 
 // topicGroup is one group of topic.creation rules (KIP-158).
@@ -182,34 +180,16 @@ const createTimeout = 60 * time.Second
 // createTopic creates a topic unless it exists, with an admin client of the
 // connector's settings.
 func (w *Worker) createTopic(ctx context.Context, config map[string]string, clientID, topic string, partitions int32, replicas int16, configs map[string]*string) error {
-	res, err := kafkaprops.Options(kafkaprops.Admin, kafkaprops.AdminProps(w.Props, config, clientID), kafkaprops.Env{Logger: w.Log, ClientID: clientID})
+	cl, err := w.adminClient(config, clientID)
 	if err != nil {
-		return configurationError("configuring the admin client", err)
-	}
-	cl, err := kgo.NewClient(res.Opts...)
-	if err != nil {
-		return configurationError("making the admin client", err)
+		return err
 	}
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(ctx, createTimeout)
 	defer cancel()
-	adm := kadm.NewClient(cl)
-	have, err := adm.ListTopics(ctx, topic)
-	if err != nil {
-		return kafkaclient.RequestError("describing topic "+topic, err)
-	}
-	if d, ok := have[topic]; ok && d.Err == nil {
-		return nil
-	}
-	resp, err := adm.CreateTopics(ctx, partitions, replicas, configs, topic)
+	err = kafkajob.Topic{Name: topic, Partitions: partitions, Replicas: replicas, Configs: configs}.Ensure(ctx, cl)
 	if err != nil {
 		return kafkaclient.RequestError("creating topic "+topic, err)
-	}
-	if e := resp[topic].Err; e != nil && !errors.Is(e, kerr.TopicAlreadyExists) {
-		if msg := resp[topic].ErrMessage; msg != "" {
-			return fmt.Errorf("creating topic %s: %w (%s)", topic, e, msg)
-		}
-		return fmt.Errorf("creating topic %s: %w", topic, e)
 	}
 	return nil
 }

@@ -10,11 +10,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupeio/troupe/cluster/workerconfig"
+	"github.com/troupeio/troupe/internal/kafkajob"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 	"github.com/troupeio/troupe/internal/retry"
 	"github.com/troupeio/troupe/internal/seldom"
@@ -124,15 +124,12 @@ func (t *topic) run(ctx context.Context) {
 
 // create creates the topic unless it exists. It retries while Kafka is unreachable or has too few brokers.
 func (t *topic) create(ctx context.Context) {
-	admin, backoff := kadm.NewClient(t.client), retry.Backoff{Initial: 100 * time.Millisecond, Max: 5 * time.Second}
-	settings := map[string]*string{"cleanup.policy": new("delete"),
-		"retention.ms": new(strconv.FormatInt(retention.Milliseconds(), 10))}
+	backoff := retry.Backoff{Initial: 100 * time.Millisecond, Max: 5 * time.Second}
+	wanted := kafkajob.Topic{Name: t.name, Partitions: 1, Replicas: t.replicas, Configs: map[string]*string{
+		"cleanup.policy": new("delete"), "retention.ms": new(strconv.FormatInt(retention.Milliseconds(), 10))}}
 	for attempt := 0; ; attempt++ {
-		if found, err := admin.ListTopics(ctx, t.name); err == nil && found.Has(t.name) {
-			return
-		}
-		_, err := admin.CreateTopic(ctx, 1, t.replicas, settings, t.name)
-		if err == nil || errors.Is(err, kerr.TopicAlreadyExists) || ctx.Err() != nil {
+		err := wanted.Ensure(ctx, t.client)
+		if err == nil || ctx.Err() != nil {
 			return
 		}
 		seldom.Log(t.log, slog.LevelWarn, "could not create the topic of "+TopicSetting, "topic", t.name, "err", err)

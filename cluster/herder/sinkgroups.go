@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupeio/troupe/cluster/store"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/kafkajob"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -27,13 +28,10 @@ var _ SinkGroups = (*KafkaGroups)(nil)
 // client makes the admin client of a connector.
 func (g *KafkaGroups) client(name string, config map[string]string) (*kgo.Client, error) {
 	id := "connector-worker-adminclient-" + name
-	res, err := kafkaprops.Options(kafkaprops.Admin, kafkaprops.AdminProps(g.Worker, config, id), kafkaprops.Env{Logger: g.Log, ClientID: id})
+	cl, err := kafkajob.Open(kafkaprops.Admin, kafkaprops.AdminProps(g.Worker, config, id),
+		kafkaprops.Env{Logger: g.Log, ClientID: id})
 	if err != nil {
 		return nil, fmt.Errorf("configuring the admin client of connector %s: %w", name, err)
-	}
-	cl, err := kgo.NewClient(res.Opts...)
-	if err != nil {
-		return nil, fmt.Errorf("making the admin client of connector %s: %w", name, err)
 	}
 	return cl, nil
 }

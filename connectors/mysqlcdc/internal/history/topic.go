@@ -16,6 +16,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/finding"
+	"github.com/troupeio/troupe/internal/kafkajob"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
@@ -153,12 +154,9 @@ func (t *topic) create(ctx context.Context) error {
 	if exists, err := t.exists(ctx, t.producer); exists || err != nil {
 		return err
 	}
-	_, err := kadm.NewClient(t.producer).CreateTopic(ctx, 1, -1, map[string]*string{
-		"cleanup.policy": new("delete"), "retention.ms": new("-1"), "retention.bytes": new("-1")}, t.name)
-	if errors.Is(err, kerr.TopicAlreadyExists) {
-		return nil
-	}
-	return err
+	return kafkajob.Topic{Name: t.name, Partitions: 1, Replicas: -1, Configs: map[string]*string{
+		"cleanup.policy": new("delete"), "retention.ms": new("-1"), "retention.bytes": new("-1")},
+	}.Create(ctx, t.producer)
 }
 
 func (t *topic) Append(ctx context.Context, entries ...[]byte) (err error) {
