@@ -20,6 +20,13 @@ const (
 	CopyDiffers        = "copy_differs"
 )
 
+// The codes of MirrorMaker, which also uses the engine's.
+const (
+	TargetTruncated = "target_truncated"
+	TargetRecreated = "target_recreated"
+	MirrorSetup     = "mirror_setup"
+)
+
 // The codes of converters and transforms.
 const (
 	NullReplaced  = "null_replaced"
