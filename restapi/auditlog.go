@@ -33,12 +33,13 @@ func recordBody(next handler) handler {
 	}
 }
 
-// logAudit passes a write or a refusal to the audit log. Only the node that the client has called does so.
+// logAudit passes a write, a refusal or a sensitive read to the audit log, on the node that the client has called.
 func (s *Server) logAudit(r *http.Request, rec *recorder, req *about) {
 	status := cmp.Or(rec.status, http.StatusOK)
 	refused := req.refusal != "" || status == http.StatusUnauthorized || status == http.StatusForbidden
 	writes := !reads(r.Method) && !req.isCheck && req.route != ""
-	if s.opts.Audit == nil || req.fromPeer || !refused && !writes {
+	reveals := len(req.read) > 0 && status < http.StatusBadRequest && r.Method != http.MethodHead
+	if s.opts.Audit == nil || req.fromPeer || !refused && !writes && !reveals {
 		return
 	}
 	record := auditlog.Record{Time: time.Now().UTC(), Outcome: auditlog.Done, User: req.user, Login: req.login,
@@ -52,8 +53,14 @@ func (s *Server) logAudit(r *http.Request, rec *recorder, req *about) {
 	case status >= http.StatusBadRequest:
 		record.Outcome = auditlog.Failed // the message may quote any value of a configuration
 	}
-	if writes { // the query of a read may hold the code of a login
+	if writes || reveals { // the query of another read may hold the code of a login
 		record.Query, record.Body = clip(r.URL.RawQuery), mapStrings(req.body, redact.Text)
+	}
+	if reveals {
+		record.Read, record.Connectors = req.read, req.readOf
+		if reads(r.Method) && s.recent.repeats(record, r.URL.RequestURI()) {
+			return
+		}
 	}
 	s.opts.Audit(record)
 }

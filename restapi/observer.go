@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupeio/troupe/cluster/auditlog"
 	"github.com/troupeio/troupe/cluster/store"
 )
 
@@ -91,6 +92,8 @@ type about struct {
 	before, after map[string]string
 	changed       []string
 	body          []byte
+	read          []auditlog.Content
+	readOf        []string // the connectors of a list whose secrets were read
 }
 
 type aboutKey struct{}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/troupeio/troupe/cluster/auditlog"
 	"github.com/troupeio/troupe/restapi/access"
 )
 
@@ -102,7 +103,8 @@ func (a *api) routes() []route {
 		{pattern: "/connectors/{connector}/findings/dismiss", body: []string{mPost},
 			methods: endpoints{mPost: operator(recordBody(redacted(hide, a.watch.dismiss, (*redactor).ownFindings)))}},
 		get("/connectors/{connector}/tap", operator(redacted(hide, a.watch.tap, (*redactor).allStrings))),
-		get("/connectors/{connector}/dlq", operator(redacted(hide, a.watch.letters, (*redactor).letters))),
+		get("/connectors/{connector}/dlq",
+			operator(revealing(auditlog.Records, redacted(hide, a.watch.letters, (*redactor).letters)))),
 		{pattern: "/connectors/{connector}/dlq/replay", body: []string{mPost},
 			methods: endpoints{mPost: operator(recordBody(a.watch.replay))}},
 		{pattern: "/connectors/{connector}/dlq/discard", body: []string{mPost},

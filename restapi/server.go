@@ -79,7 +79,7 @@ type Options struct {
 	SSO *sso.Authenticator
 	// Limits restrict the configurations of editors.
 	Limits access.Limits
-	// Audit, if not nil, receives each write and each refusal.
+	// Audit, if not nil, receives each write, each refusal, and each read of secrets or records.
 	Audit func(auditlog.Record)
 
 	// Herder returns the herder that runs, and Watch its watcher. They may wait for one until the context ends.
@@ -122,6 +122,7 @@ type Server struct {
 	stopped sync.Once
 	forward *forwarder // nil where no other node is known
 	traces  tracer
+	recent  recentReads
 
 	serving    context.Context // done when the server begins to stop
 	endStreams context.CancelFunc

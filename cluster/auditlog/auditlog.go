@@ -1,5 +1,5 @@
-// Package auditlog writes the records of write requests and refusals to a file, a topic, or both. A destination that
-// fails does not block requests: its records go to the worker's log instead.
+// Package auditlog writes the records of writes, refusals and sensitive reads to a file, a topic, or both. A
+// destination that fails does not block requests: its records go to the worker's log instead.
 package auditlog
 
 import (
@@ -26,6 +26,17 @@ const (
 	Refused = "refused" // the login failed, or the roles do not allow the request
 )
 
+// Content is a kind of sensitive data in a response.
+type Content string
+
+// The contents whose reading is recorded.
+const (
+	Secrets Content = "secrets" // a configuration with its secrets
+	Records Content = "records" // keys, values or headers of records
+	Keys    Content = "keys"    // keys of rows or documents
+	Export  Content = "export"  // a connector that troupe export saves
+)
+
 // Record describes one request. Its configurations are masked.
 type Record struct {
 	Time    time.Time `json:"time"`
@@ -41,6 +52,9 @@ type Record struct {
 	Connector string `json:"connector,omitempty"`
 	Status    int    `json:"status"`
 	Reason    string `json:"reason,omitempty"` // of a refusal
+
+	Read       []Content `json:"read,omitempty"`
+	Connectors []string  `json:"connectors,omitempty"` // of a list: the connectors whose secrets were read
 
 	Before  map[string]string `json:"before,omitempty"`
 	After   map[string]string `json:"after,omitempty"`
