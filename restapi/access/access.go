@@ -47,6 +47,7 @@ const AllConnectors = "*"
 type Grant struct {
 	Role       Role     `json:"role"`
 	Connectors []string `json:"connectors"`
+	Topics     []string `json:"topics,omitempty"` // patterns; nil: all topics
 }
 
 // NewGrant checks the patterns and returns the grant.
@@ -65,8 +66,11 @@ func NewGrant(role Role, patterns []string) (Grant, error) {
 				"use the role editor", p)
 		}
 	}
-	return Grant{role, patterns}, nil
+	return Grant{Role: role, Connectors: patterns}, nil
 }
+
+// topicsStart precedes a grant's topic patterns. Earlier releases refuse a bracket, so they cannot ignore the patterns.
+const topicsStart = "[topics:"
 
 // ParseGrant reads ROLE or ROLE:PATTERN,PATTERN. Without patterns the role covers all connectors.
 func ParseGrant(text string) (Grant, error) {
@@ -87,6 +91,13 @@ func ParseGrant(text string) (Grant, error) {
 
 // String returns the grant in the syntax of [ParseGrant].
 func (g Grant) String() string {
+	if g.Topics == nil {
+		return g.withoutTopics()
+	}
+	return g.withoutTopics() + topicsStart + strings.Join(g.Topics, ",") + "]"
+}
+
+func (g Grant) withoutTopics() string {
 	if slices.Contains(g.Connectors, AllConnectors) {
 		return g.Role.String()
 	}
@@ -94,7 +105,7 @@ func (g Grant) String() string {
 }
 
 // Everywhere returns the grants of a principal that holds role on all connectors.
-func Everywhere(role Role) []Grant { return []Grant{{role, []string{AllConnectors}}} }
+func Everywhere(role Role) []Grant { return []Grant{{Role: role, Connectors: []string{AllConnectors}}} }
 
 // Principal is an authenticated user.
 type Principal struct {
