@@ -1521,6 +1521,30 @@ paths:
           $ref: '#/components/responses/Failure'
         '503':
           $ref: '#/components/responses/Unavailable'
+  /config/tables:
+    post:
+      operationId: listTables
+      tags: [plugins]
+      summary: The tables that a change data capture could select
+      description: Only the class and the settings of the connection must be complete. Stores nothing.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {type: object, additionalProperties: {type: string}}
+      responses:
+        '200':
+          description: Each table, with the pattern that selects it.
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    name: {type: string}
+                    value: {type: string}
+        '400': {$ref: '#/components/responses/BadRequest'}
   /config/check:
     post:
       operationId: checkConfig
@@ -3716,6 +3740,18 @@ components:
           type: object
           additionalProperties: {type: string}
           description: Settings that a new connector should have, where compatibility keeps a worse default.
+        keywords: {type: array, items: {type: string}, description: Further words that a search should find.}
+        inert: {type: array, items: {type: string}, description: Settings that are accepted and have no effect.}
+        form:
+          type: array
+          description: The settings that a user chooses, in their order. A plugin that runs from a jar has none.
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              required: {type: boolean}
+              help: {type: string}
+              offers: {type: string, enum: [topic, topics, tables, recommended]}
         default_for:
           type: array
           description: The settings, such as value.converter, for which this worker uses the plugin by default.

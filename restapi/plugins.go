@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/troupeio/troupe/cluster"
+	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/internal/capture"
 )
 
@@ -29,6 +30,8 @@ type Plugins interface {
 	// Remainders lists the objects that a connector has in its database, and with drop it drops them.
 	Remainders(ctx context.Context, name string, config map[string]string, drop bool) ([]capture.Remainder, error)
 	Summaries(ctx context.Context) []cluster.PluginSummary
+	// Tables lists the tables that a capture could select.
+	Tables(ctx context.Context, config map[string]string) ([]cluster.Choice, error)
 }
 
 // pluginAPI handles /connector-plugins.
@@ -79,6 +82,21 @@ func (a *pluginAPI) check(w http.ResponseWriter, r *request) {
 		config, _, err := orderedConfigBody(r)
 		if err == nil {
 			writeJSON(w, http.StatusOK, a.plugins.Review(ctx, config))
+		}
+		return err
+	})
+}
+
+// tables serves POST /config/tables.
+func (a *pluginAPI) tables(w http.ResponseWriter, r *request) {
+	a.runner.within(w, r, func(ctx context.Context) error {
+		config, err := configBody(r)
+		if err != nil {
+			return err
+		}
+		tables, err := a.plugins.Tables(ctx, configdef.WithoutNulls(config))
+		if err == nil {
+			writeJSON(w, http.StatusOK, tables)
 		}
 		return err
 	})

@@ -70,6 +70,10 @@ func (fakePlugins) Review(context.Context, map[string]*string) cluster.ConfigChe
 	return cluster.ConfigCheck{Errors: []cluster.Warning{}, Warnings: []cluster.Warning{}}
 }
 
+func (fakePlugins) Tables(context.Context, map[string]string) ([]cluster.Choice, error) {
+	return []cluster.Choice{}, nil
+}
+
 func (fakePlugins) Summaries(context.Context) []cluster.PluginSummary {
 	return []cluster.PluginSummary{}
 }

@@ -131,6 +131,8 @@ func (a *api) routes() []route {
 		get("/plugins", anyViewer(a.plugins.summaries)),
 		{pattern: "/config/check", body: []string{mPost},
 			methods: endpoints{mPost: filtered(access.Editor, guard.validate(a.plugins.check))}},
+		{pattern: "/config/tables", body: []string{mPost},
+			methods: endpoints{mPost: filtered(access.Editor, guard.validate(a.plugins.tables))}},
 		{pattern: "/copies", body: []string{mPost}, methods: endpoints{mPost: filtered(access.Editor, a.copies.start)}},
 		{pattern: "/copies/plan", body: []string{mPost},
 			methods: endpoints{mPost: filtered(access.Editor, a.copies.plan)}},

@@ -51,6 +51,7 @@ var expectedRoles = map[string][]string{
 		"PATCH /connectors/{connector}/offsets", "DELETE /connectors/{connector}/offsets",
 		"PUT /connectors/{connector}/topics/reset", "PUT /connector-plugins/{plugin}/config/validate",
 		"GET /connectors/{connector}/remainders", "DELETE /connectors/{connector}/remainders",
+		"POST /config/tables",
 		"POST /config/check", "POST /connectors/{connector}/findings", "POST /copies", "POST /copies/plan",
 	},
 	"admin": {

@@ -2,7 +2,6 @@ package plugins
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -28,7 +27,8 @@ func (p *Catalog) Summaries(ctx context.Context) []cluster.PluginSummary {
 			s.Version = ""
 		}
 		if s.BuiltIn {
-			s.Description, s.Suggested = describe(pl.Class), p.suggested(pl)
+			s.Description = describe(pl.Class)
+			p.addForm(&s)
 		}
 		for _, other := range all {
 			if isAlias(other, pl) {
@@ -43,20 +43,6 @@ func (p *Catalog) Summaries(ctx context.Context) []cluster.PluginSummary {
 		}
 		out = append(out, s)
 	}
-	return out
-}
-
-// betterDefaults are the values that a new connector should have if its class has the setting.
-var betterDefaults = map[string]string{"troupe.snapshot.new.tables": "true", "troupe.date.unit": "milliseconds"}
-
-// suggested returns the better defaults of a built-in plugin, unless a jar runs in its place.
-func (p *Catalog) suggested(pl *connectors.Plugin) map[string]string {
-	chosen, ok := p.Registry.Choose(connectors.ConnectorChoice(map[string]string{classSetting: pl.Class}))
-	if !ok || chosen.Location != "" || pl.Def == nil {
-		return nil
-	}
-	def, out := pl.Def(), maps.Clone(betterDefaults)
-	maps.DeleteFunc(out, func(name, _ string) bool { return def == nil || def.Key(name) == nil })
 	return out
 }
 

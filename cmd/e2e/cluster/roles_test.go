@@ -48,6 +48,7 @@ func (s *securedCluster) routeSteps(name string) []routeStep {
 		config["topics"]))
 	steps := []routeStep{
 		{"editor", "PUT /connector-plugins/{plugin}/config/validate", 200, config},
+		{"editor", "POST /config/tables", 400, config},
 		{"editor", "POST /config/check", 200, config},
 		{"editor", "POST /copies/plan", 400, map[string]string{"name": name}}, // without URLs
 		{"editor", "POST /copies", 400, map[string]string{"name": name}},
