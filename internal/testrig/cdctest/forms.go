@@ -26,21 +26,30 @@ func (k *Task) RequestSnapshot(patterns ...string) *Task {
 	if err != nil {
 		k.t.Fatal(err)
 	}
+	return k.Signal(capture.ExecuteSnapshot, body)
+}
+
+// Signal sends a signal, and polls and stores offsets until the task has confirmed it.
+func (k *Task) Signal(kind string, body []byte) *Task {
+	k.t.Helper()
+	var err error
 	var request sync.WaitGroup
 	defer request.Wait()
 	ctx, cancel := context.WithCancel(k.t.Context())
 	defer cancel()
-	signal := capture.Signal{ID: fmt.Sprint("request-", requests.Add(1)), Type: "execute-snapshot", Data: body}
+	signal := capture.Signal{ID: fmt.Sprint("request-", requests.Add(1)), Type: kind, Data: body}
 	request.Go(func() {
 		defer cancel()
-		_, err = k.Context.Capture().Handler()(ctx, signal)
+		for response := (capture.Response{Pending: true}); response.Pending && err == nil; {
+			response, err = k.Context.Capture().Handler()(ctx, signal)
+		}
 	})
 	k.Until("the response to the signal", func() bool {
 		k.Store()
 		return ctx.Err() != nil
 	})
 	if request.Wait(); err != nil {
-		k.t.Fatalf("requesting a snapshot of %v: %v", patterns, err)
+		k.t.Fatalf("the signal %s %s: %v", kind, body, err)
 	}
 	return k
 }

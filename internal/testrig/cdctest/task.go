@@ -28,6 +28,8 @@ type Task struct {
 	Close func()
 
 	t         testing.TB
+	plugin    connectors.Plugin
+	config    map[string]string
 	task      connectors.SourceTask
 	partition *data.MapValue
 }
@@ -35,7 +37,7 @@ type Task struct {
 // Start starts a task of the plugin from a stored offset, which may be nil.
 func Start(t testing.TB, plugin connectors.Plugin, config map[string]string, offset *data.MapValue) *Task {
 	t.Helper()
-	k := &Task{t: t, task: plugin.NewSourceTask(), Context: connectortest.NewContext(t),
+	k := &Task{t: t, plugin: plugin, config: config, task: plugin.NewSourceTask(), Context: connectortest.NewContext(t),
 		partition: data.NewStringMap("server", data.OfString(config["topic.prefix"]))}
 	k.Context.Store(k.partition, offset)
 	k.Close = sync.OnceFunc(func() {

@@ -19,6 +19,8 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/file/faketask"
 	"github.com/troupeio/troupe/connectors/jdbc"
+	"github.com/troupeio/troupe/internal/contract"
+	"github.com/troupeio/troupe/internal/rowcheck"
 	"github.com/troupeio/troupe/internal/tablecopy"
 	"github.com/troupeio/troupe/internal/testrig/cdctest"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
@@ -47,7 +49,8 @@ func must(t *testing.T, err error) {
 // Run checks that each value arrives equal, or that the target cannot hold it and the error names its column.
 func (m Matrix) Run(t *testing.T) {
 	m.Types = variants(m.Types)
-	records := m.capture(t)
+	records, capture := m.capture(t)
+	reader, tables := capture.RowReader()
 	source := database{m.Kind, m.Source.Open(t)}
 	want := make([]map[int64]sql.NullString, len(m.Types))
 	for i := range m.Types {
@@ -59,12 +62,13 @@ func (m Matrix) Run(t *testing.T) {
 				if kind != m.Kind || format != "json" {
 					tier.Proof(t)
 				}
-				target, task := m.startSink(t, kind)
+				target, task, checker := m.startSink(t, kind)
 				convert := roundTrip(t, format)
 				for i, c := range m.Types {
 					t.Run(c.SQL+map[bool]string{false: " key"}[c.NoKey], func(t *testing.T) {
 						refused := put(t, task, convert(t, records[table(i)]))
 						m.compare(t, c.SQL, kind, want[i], target.read(t, table(i)), refused)
+						verifier{reader, tables, checker, target, convert}.run(t, c, table(i), refused)
 					})
 				}
 			})
@@ -87,7 +91,7 @@ func variants(types []cdctest.ColumnType) (all []cdctest.ColumnType) {
 func table(i int) string { return fmt.Sprint("typed", i) }
 
 // capture returns the records of each table, which has each value once in the snapshot and once in the stream.
-func (m Matrix) capture(t *testing.T) map[string][]data.Record {
+func (m Matrix) capture(t *testing.T) (map[string][]data.Record, *cdctest.Task) {
 	random, count := rand.New(rand.NewPCG(tier.Seed(t), 0)), 0
 	for i, c := range m.Types {
 		rows, key := slices.Clone(c.Values), "NOT NULL, PRIMARY KEY (v, id)"
@@ -118,10 +122,10 @@ func (m Matrix) capture(t *testing.T) map[string][]data.Record {
 		r.Partition, r.Offset = 0, int64(len(tables[name]))
 		tables[name] = append(tables[name], r)
 	}
-	return tables
+	return tables, task
 }
 
-func (m Matrix) startSink(t *testing.T, kind dbtest.Kind) (database, connectors.SinkTask) {
+func (m Matrix) startSink(t *testing.T, kind dbtest.Kind) (database, connectors.SinkTask, rowcheck.Checker) {
 	config := map[string]string{"name": "copy", "topics.regex": ".*", "insert.mode": "upsert", "delete.enabled": "true",
 		"primary.key.mode": "record_key", "quote.identifiers": "true", "schema.evolution": "basic",
 		"collection.name.format": "${source.table}", "flush.max.retries": "0", tablecopy.TargetSetting: "true"}
@@ -143,15 +147,19 @@ func (m Matrix) startSink(t *testing.T, kind dbtest.Kind) (database, connectors.
 		connect(dbtest.Database(t, kind))
 	}
 	plugins, tc := jdbc.Plugins(), faketask.New()
-	task := plugins[slices.IndexFunc(plugins, func(p connectors.Plugin) bool {
+	plugin := plugins[slices.IndexFunc(plugins, func(p connectors.Plugin) bool {
 		return p.Class == "io.debezium.connector.jdbc.JdbcSinkConnector"
-	})].NewSinkTask()
+	})]
+	checker, err := plugin.NewConnector().(contract.RowSink).RowChecker(config)
+	must(t, err)
+	t.Cleanup(checker.Close)
+	task := plugin.NewSinkTask()
 	must(t, task.Start(t.Context(), tc.Sink(), config))
 	t.Cleanup(func() {
 		defer tc.Close()
 		must(t, task.Stop(context.Background()))
 	})
-	return target, task
+	return target, task, checker
 }
 
 // put writes records, and returns the errors of the refused ones by the IDs of their rows.

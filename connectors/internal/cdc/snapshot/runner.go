@@ -67,6 +67,7 @@ type Runner struct {
 	tableSignals bool
 	overlap      *overlap // nil unless the stream is behind a view of the first snapshot
 	requests     requests
+	barriers     barriers
 }
 
 // New restores the state of the snapshots from the connection's offset.
@@ -74,6 +75,7 @@ func New(r *cdc.Run, p cdc.Plan, db Database) *Runner {
 	s := &Runner{resumed: p.Resume, core: &core{run: r, db: db, notifier: notify.New(r), limits: defaultLimits,
 		wanted: r.Settings.Patterns("snapshot.include.collection.list"), wake: make(chan struct{}, 1)}}
 	s.requests = newRequests(s.core)
+	s.barriers.requests = s.requests
 	s.state.completion = !r.Settings.Dialect.Binlog
 	s.state.signals, s.state.repairs = readReceipts(r.Offset), r.Repairs()
 	if signal.Enabled(r.Settings, signal.KafkaChannel) {
@@ -150,6 +152,9 @@ func (s *Runner) Changed(c *cdc.Change) error {
 	if s.requests.incremental.chunk != nil {
 		s.requests.incremental.chunk.observe(c)
 	}
+	for _, b := range s.barriers.waiting {
+		b.observe(c)
+	}
 	return nil
 }
 
@@ -162,7 +167,7 @@ func (s *Runner) Committed() error {
 }
 
 func (s *Runner) busy() bool {
-	return s.overlap != nil || s.requests.busy() || s.coverage.auditing()
+	return s.overlap != nil || s.requests.busy() || s.coverage.auditing() || len(s.barriers.waiting) > 0
 }
 
 // step does the work that is due between two transactions.
@@ -175,6 +180,9 @@ func (s *Runner) step(ctx context.Context) error {
 		s.publish()
 	}
 	if err := s.coverage.advance(ctx); err != nil {
+		return err
+	}
+	if err := s.barriers.advance(ctx); err != nil {
 		return err
 	}
 	if err := s.requests.step(ctx); err != nil {
@@ -213,7 +221,8 @@ func (s *Runner) tick(ctx context.Context) error {
 			}
 			if s.busy() {
 				due = time.After(tickInterval)
-				if s.overlap != nil || s.requests.incremental.waits() || len(s.coverage.audit.probes) > 0 {
+				if s.overlap != nil || s.requests.incremental.waits() || len(s.coverage.audit.probes) > 0 ||
+					len(s.barriers.waiting) > 0 {
 					s.db.Poke()
 				}
 			}

@@ -73,6 +73,9 @@ func (s *Runner) handleREST(ctx context.Context, sig capture.Signal) (response c
 	if s.requests.blocked.Load() {
 		return response, capture.Conflict("the connector takes no signals until its blocking snapshot has ended")
 	}
+	if sig.Type == capture.Settle || sig.Type == capture.Resend {
+		return s.barriers.handle(ctx, sig)
+	}
 	receipt := sig.ID
 	if len(receipt) > maxSignalID {
 		receipt = fmt.Sprintf("%x", digestOf(receipt))

@@ -66,7 +66,7 @@ func (s *state) put(b *data.MapBuilder, key Key) {
 	q.put(b)
 	s.repairs.PutOffset(b)
 	s.roster.PutOffset(b, s.tally)
-	if len(s.signals.IDs) > 0 || s.signals.Kafka != nil {
+	if len(s.signals.IDs) > 0 || s.signals.Kafka != nil || s.signals.Barriers > 0 {
 		b.PutString(signalsKey, data.OfString(encode(s.signals)))
 	}
 }
@@ -75,6 +75,8 @@ func (s *state) put(b *data.MapBuilder, key Key) {
 type receipts struct {
 	IDs   []string         `json:"ids,omitempty"` // of the latest REST signals
 	Kafka *signal.Bookmark `json:"kafka,omitempty"`
+	// Barriers counts the settle and resend signals.
+	Barriers int64 `json:"barriers,omitempty"`
 }
 
 func readReceipts(offset *data.MapValue) receipts {

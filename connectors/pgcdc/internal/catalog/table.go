@@ -133,6 +133,11 @@ func (t *Table) Row(a *cdc.Arena, cells []pgoutput.Cell) ([]data.Value, error) {
 	return t.row(a, cells, false)
 }
 
+// KeyRow converts a row in which only the key's columns have values.
+func (t *Table) KeyRow(cells []pgoutput.Cell) ([]data.Value, error) {
+	return t.row(new(cdc.Arena), cells, true)
+}
+
 // row converts a tuple. With keyOnly, only the identity's columns have values.
 func (t *Table) row(a *cdc.Arena, cells []pgoutput.Cell, keyOnly bool) ([]data.Value, error) {
 	if len(cells) != len(t.fields) {

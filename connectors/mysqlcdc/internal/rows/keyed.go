@@ -1,0 +1,108 @@
+package rows
+
+import (
+	"context"
+	"encoding/hex"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors/internal/cdc"
+	"github.com/troupeio/troupe/connectors/internal/cdc/snapshot"
+	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/catalog"
+	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/column"
+	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/ddl"
+	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/server"
+)
+
+var _ snapshot.KeyedScan = (*scan)(nil)
+
+// ConnectDetached opens a connection whose views cannot be compared with a stream. It uses no schema history.
+func ConnectDetached(ctx context.Context, r *cdc.Run, srv *server.Server) (snapshot.Conn, error) {
+	described, err := catalog.ReadServer(ctx, srv.DB())
+	if err != nil {
+		return nil, srv.Classify(err)
+	}
+	c, err := catalog.New(catalog.Config{Settings: r.Settings, Log: r.Log}, described)
+	if err != nil {
+		return nil, err
+	}
+	return (&database{run: r, server: srv, catalog: c}).Connect(ctx)
+}
+
+func (s *scan) Only(keys []snapshot.Key) (snapshot.Scan, error) {
+	terms := make([]string, len(keys))
+	for i, key := range keys {
+		values, err := literals(s.keys, key)
+		if err != nil {
+			return nil, err
+		}
+		for n := range values {
+			values[n] = s.keys[n].operand() + " = " + values[n]
+		}
+		terms[i] = strings.Join(values, " AND ")
+	}
+	only := *s
+	only.selection.Condition = strings.Join(terms, " OR ")
+	return &only, nil
+}
+
+func (s *scan) KeyRow(k snapshot.Key) ([]data.Value, error) {
+	if _, err := literals(s.keys, k); err != nil {
+		return nil, err
+	}
+	cells := make([]column.Cell, len(s.table.Def.Columns))
+	for n, value := range splitKey(k) {
+		cell := column.Cell{Kind: column.Text, Bytes: value}
+		switch s.keys[n].class() {
+		case characters:
+			cell.Kind = column.Bytes
+		case ordinal:
+			bits, err := strconv.ParseUint(string(value), 10, 64)
+			if err != nil {
+				return nil, snapshot.ErrDamagedKey
+			}
+			cell = column.Cell{Kind: column.Int, Int: int64(bits)}
+		}
+		cells[s.order.Columns[n]] = cell
+	}
+	return s.table.Row(new(cdc.Arena), cells)
+}
+
+func (s *scan) KeyOf(values []string) (key snapshot.Key) {
+	for n, text := range values {
+		value, ok := []byte(text), true
+		switch k := &s.keys[n]; {
+		case k.class() == characters:
+			value, ok = encodeKey(text, k.charset)
+		case k.class() == octets:
+			decoded, err := hex.DecodeString(strings.TrimPrefix(text, `\x`))
+			value, ok = decoded, err == nil
+		case k.dataType == "enum":
+			i := slices.Index(s.table.Def.Columns[s.order.Columns[n]].Labels, text)
+			value, ok = strconv.AppendInt(nil, int64(i+1), 10), i >= 0
+		}
+		if !ok {
+			return nil
+		}
+		key = appendKey(key, value)
+	}
+	return key
+}
+
+// encodeKey returns text in a character set, if that needs no conversion table.
+func encodeKey(text, charset string) (value []byte, ok bool) {
+	if ddl.IsUTF8(charset) {
+		wide := strings.ContainsFunc(text, func(r rune) bool { return r > 0xffff })
+		return []byte(text), utf8.ValidString(text) && (!wide || charset == "utf8mb4")
+	}
+	for _, r := range text {
+		if r >= utf8.RuneSelf && (charset != "latin1" || r < 0xa0 || r > 0xff) {
+			return nil, false
+		}
+		value = append(value, byte(r))
+	}
+	return value, charset != "ucs2" && !strings.HasPrefix(charset, "utf")
+}
