@@ -1,6 +1,9 @@
 package source
 
 import (
+	"context"
+	"time"
+
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/retry"
@@ -35,19 +38,28 @@ func (r *sourceRun) finished(task connectors.SourceTask) (done bool, err error) 
 	return done && r.run.ReadContext().Err() == nil, nil
 }
 
+// flush waits until Kafka has all polled records and their offsets are stored. It pauses between two commits, and
+// reports false if ctx has ended first.
+func (r *sourceRun) flush(ctx context.Context, pause time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-r.ledger.Idle():
+	}
+	for !r.delivery.commit() {
+		if retry.Sleep(ctx, pause); ctx.Err() != nil {
+			return false
+		}
+	}
+	return true
+}
+
 // rest is what is left to do after all was read: it waits until Kafka has it and the
 // offsets are stored, says so, and then for the end of the task.
 func (r *sourceRun) rest() {
 	r.sendBoundary(commitHere)
-	select {
-	case <-r.run.ReadContext().Done():
+	if !r.flush(r.run.ReadContext(), r.FlushInterval) {
 		return
-	case <-r.ledger.Idle():
-	}
-	for !r.delivery.commit() {
-		if retry.Sleep(r.run.ReadContext(), r.FlushInterval); r.run.ReadContext().Err() != nil {
-			return
-		}
 	}
 	r.Done.SourceDone(r.ID, true)
 	for r.run.AwaitResume() {

@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/actors/supervise"
 	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // signalTimeout bounds a signal, including the storing of the offset that contains it.
@@ -39,6 +40,10 @@ func (s *Signals) Send(ctx context.Context, signal capture.Signal) (capture.Resp
 		return capture.Response{}, ErrNotRunning
 	}
 	handle := r.run.Plugin().Context().Capture().Handler()
+	if t, ok := r.parts.Load().Task.(contract.VerifiedTask); ok &&
+		(signal.Type == capture.Settle || signal.Type == capture.Resend) {
+		handle = t.VerifySignal
+	}
 	if handle == nil {
 		return capture.Response{}, ErrNoSignals
 	}
@@ -94,6 +99,12 @@ func callHandler(ctx context.Context, r *sourceRun, handle capture.Handler, s ca
 		err = fmt.Errorf("%w %s: %w", ErrUnconfirmed, s.ID, err)
 	}
 	return capture.Response{}, err
+}
+
+// FlushPolled implements [contract.Flusher].
+func (c sourceContext) FlushPolled(ctx context.Context) error {
+	c.r.flush(ctx, pollBackoff.Initial)
+	return ctx.Err()
 }
 
 // detach ends the delivery to a run, and waits briefly for a handler whose context has ended. It keeps the turn, so

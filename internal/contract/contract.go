@@ -108,6 +108,7 @@ type WorkerSourceTask interface {
 	connectors.Transactional
 	Installed
 	CommitTimer
+	Flusher
 }
 
 // WorkerSinkTask is the same for a [SinkTask].

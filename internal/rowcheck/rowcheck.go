@@ -63,7 +63,7 @@ const (
 	Equal   Result = iota // the row is as the record would write it
 	Missing               // the row, or its whole target, does not exist
 	Changed               // the row has other values
-	Removal               // the record would delete the row
+	Removal               // the record would delete the row; it has no id if its key does not fit
 	Unfit                 // the sink would reject the record
 	Skipped               // the sink would ignore the record
 )
@@ -83,6 +83,7 @@ type Target struct {
 	KeyColumns    []string // in the order of [Checker.Values]
 	Rounded       []string // columns that keep less precision than the records have
 	ExistenceOnly string   // a clause: why values are not compared; usually ""
+	InsertOnly    bool     // the sink cannot overwrite a row, so only missing rows may be sent again
 }
 
 // Shape is what a sink would write for a record.

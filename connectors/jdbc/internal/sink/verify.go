@@ -26,6 +26,7 @@ type checker struct {
 	events   *events // nil unless the class is Debezium's
 	findings findings
 	targets  map[string]*checkedTarget
+	inserts  bool // the sink does not upsert
 }
 
 type checkedTarget struct {
@@ -49,7 +50,7 @@ func NewChecker(c Config) (rowcheck.Checker, error) {
 	case c.Mode == "update":
 		return nil, rowcheck.Refuse("the sink has insert.mode=update, so it does not copy every row")
 	}
-	k := &checker{c: c, targets: map[string]*checkedTarget{}}
+	k := &checker{c: c, targets: map[string]*checkedTarget{}, inserts: c.Mode != "upsert"}
 	k.c.Mode = "insert"
 	s, err := newSession(&k.c)
 	if err != nil {
@@ -88,21 +89,21 @@ func (k *checker) failed(d *target, err error) error {
 // plan returns a record's target and plan, and the row to write. The target is nil if the sink ignores the record. An
 // error is a refusal, or concerns only this record.
 func (k *checker) plan(ctx context.Context, r *data.Record) (d *target, p plan, row data.Record, err error) {
+	if r.ValueSchema != nil && strings.HasSuffix(r.ValueSchema.Name(), ".SchemaChangeValue") {
+		return nil, p, row, nil
+	}
 	if k.events == nil {
 		if d, err = k.tables.target(r.Topic); err == nil {
 			p, err = k.tables.plan(d, r)
 		}
-	} else if event, _ := k.events.envelopes.read(r.Value); event.op == "t" && k.c.Debezium.Truncates {
-		d, err = k.events.target(r, event.source)
-		p = plan{remove: true, truncate: true}
 	} else {
 		k.events.reset(1)
-		d, p, r, err = k.events.plan(ctx, r)
+		d, p, r, err = k.events.plan(ctx, r) // without a task, it skips truncates
 	}
 	switch {
 	case err != nil && !isPoison(err):
 		err = rowcheck.Refuse("the sink cannot write these records: %v", k.c.rewordError(err))
-	case err != nil || d == nil || p.truncate:
+	case err != nil || d == nil:
 	case p.layout.keys == 0:
 		err = unfit("the record has no key")
 	default:
@@ -131,8 +132,6 @@ func (k *checker) Check(ctx context.Context, records []data.Record, ignore []str
 			out[i].Result, out[i].Reason = rowcheck.Unfit, "the record lacks the key or the fields that the sink needs"
 		case d == nil:
 			out[i].Result = rowcheck.Skipped
-		case p.truncate:
-			out[i].Result = rowcheck.Removal
 		default:
 			n := slices.IndexFunc(groups, func(g *checkGroup) bool { return g.d == d && g.plan == p })
 			if n < 0 {
@@ -213,7 +212,7 @@ func (k *checker) keyOf(g *checkGroup) (*checkedTarget, []*column, error) {
 	keys, name := slices.Clone(g.layout.columns[:g.layout.keys]), g.d.name.String()
 	names, t := columnNames(keys), k.targets[name]
 	if t == nil {
-		t = &checkedTarget{target: g.d}
+		t = &checkedTarget{g.d, rowcheck.Target{InsertOnly: k.inserts}}
 		k.targets[name] = t
 	}
 	if t.KeyColumns == nil || g.d.table == nil && !g.remove {
