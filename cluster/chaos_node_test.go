@@ -374,7 +374,7 @@ func (p peers) PutTaskConfigs(ctx context.Context, url, connector string, config
 
 func (p peers) Instances(context.Context, string) ([]cluster.InstanceReport, error) { return nil, nil }
 
-func (p peers) BrokenLinks(context.Context, string) ([]cluster.BrokenLink, error) { return nil, nil }
+func (p peers) Probe(context.Context, string) (cluster.Probe, error) { return cluster.Probe{}, nil }
 
 func (p peers) Reports(context.Context, string, string) ([]cluster.TaskReport, error) {
 	return nil, nil

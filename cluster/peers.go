@@ -128,8 +128,8 @@ type Peers interface {
 	Instances(ctx context.Context, url string) ([]InstanceReport, error)
 	// Members asks a node for its generation of the group and for the member ids that it counts as members.
 	Members(ctx context.Context, url string) (generation int32, members []string, err error)
-	// BrokenLinks asks a node to which nodes its own requests fail.
-	BrokenLinks(ctx context.Context, url string) ([]BrokenLink, error)
+	// Probe asks a node to which nodes its own requests fail, and which users it has.
+	Probe(ctx context.Context, url string) (Probe, error)
 	// Tap asks a node for the samples of its tasks of a connector.
 	Tap(ctx context.Context, url, connector string) (*Tapped, error)
 }
@@ -157,6 +157,7 @@ type NodeView struct {
 	Capacity                               float64
 	Labels                                 map[string]string
 	Connectors, Tasks                      int
+	LimitsTopics                           bool // reports whether the node enforces topic limits
 }
 
 // UnitView is the place of one connector instance or task.

@@ -150,9 +150,9 @@ type Watcher interface {
 	// FailedLag returns the lag of a failed sink, whose tasks cannot report it. It does not block, so the lag is nil
 	// until it has been measured. It is also nil for any other connector.
 	FailedLag(ctx context.Context, name string) (records *int64, seconds *float64)
-	// BrokenLinks returns the pairs of nodes between which requests fail. It probes the other nodes if its knowledge is
+	// NodeProblems returns broken links and nodes with other users. It probes the other nodes if its knowledge is
 	// old; wait selects whether it waits briefly for the result.
-	BrokenLinks(ctx context.Context, wait bool) []BrokenLink
+	NodeProblems(ctx context.Context, wait bool) NodeProblems
 	// Follow is [store.Events.Follow].
 	Follow(ctx context.Context) (events <-chan *Event, stop func(), err error)
 	// Errors are those of the last day, of all connectors.

@@ -24,6 +24,7 @@ import (
 type usersFlags struct {
 	file              string
 	roles, connectors []string
+	topics            []string
 	keepPassword      bool
 	expires           time.Duration
 	revoke            string
@@ -54,7 +55,7 @@ func usersCommand() *cobra.Command {
 		c.AddCommand(sub)
 		return sub.Flags()
 	}
-	fs := subcommand("add NAME --role ROLE [--connectors PATTERN] --file FILE",
+	fs := subcommand("add NAME --role ROLE [--connectors PATTERN] [--topics PATTERN] --file FILE",
 		"add a user, or replace a user's roles and password; the password comes from standard input", f.add)
 	f.defineRoles(fs)
 	fs.BoolVar(&f.keepPassword, "keep-password", false, "change only the roles of an existing user")
@@ -73,19 +74,26 @@ func (f *usersFlags) defineRoles(fs *pflag.FlagSet) {
 		"`ROLE`: viewer, operator, editor or admin; repeat it as ROLE:PATTERN to give several roles")
 	fs.StringArrayVar(&f.connectors, "connectors", nil,
 		"limit the role to connectors that match a `PATTERN`, such as 'orders-*,billing' (default: all)")
+	fs.StringArrayVar(&f.topics, "topics", nil,
+		"limit the role to topics that match a `PATTERN`, such as 'orders.*' (default: all)")
 }
 
-// grants returns the roles of --role. --connectors limits those that have no patterns of their own.
+// grants returns the roles of --role. --connectors and --topics limit those that have no patterns of their own.
 func (f *usersFlags) grants() (grants []access.Grant, err error) {
 	if len(f.roles) == 0 {
 		return nil, errors.New("--role is missing; the roles are viewer, operator, editor and admin")
 	}
-	unused := len(f.connectors) > 0
-	for _, text := range f.roles {
+	unused, unusedTopics := len(f.connectors) > 0, len(f.topics) > 0
+	for _, role := range f.roles {
+		text, _, hasTopics := strings.Cut(role, access.TopicsStart)
+		topics := role[len(text):]
+		if len(f.topics) > 0 && !hasTopics {
+			topics, unusedTopics = access.TopicsStart+strings.Join(f.topics, ",")+"]", false
+		}
 		if len(f.connectors) > 0 && !strings.Contains(text, ":") {
 			text, unused = text+":"+strings.Join(f.connectors, ","), false
 		}
-		grant, err := access.ParseGrant(text)
+		grant, err := access.ParseGrant(text + topics)
 		if err != nil {
 			return nil, err
 		}
@@ -93,6 +101,9 @@ func (f *usersFlags) grants() (grants []access.Grant, err error) {
 	}
 	if unused {
 		return nil, errors.New("--connectors has no effect, because each --role has its own patterns")
+	}
+	if unusedTopics {
+		return nil, errors.New("--topics has no effect, because each --role has its own topic patterns")
 	}
 	return grants, nil
 }
@@ -127,15 +138,18 @@ func (f *usersFlags) add(c *cobra.Command, name string) error {
 	})
 	if err == nil {
 		fmt.Fprintf(c.OutOrStdout(), "%s user %s: %s\n", done, redact.Printable(name), describeGrants(grants))
-		warnOfRegex(c.ErrOrStderr(), grants)
+		warnOfPatterns(c.ErrOrStderr(), grants)
 	}
 	return err
 }
 
-// warnOfRegex prints a warning for each pattern that looks like a regular expression, and would match no connector.
-func warnOfRegex(w io.Writer, grants []access.Grant) {
+// warnOfPatterns warns about patterns that look like regular expressions, and about topic patterns on all connectors.
+func warnOfPatterns(w io.Writer, grants []access.Grant) {
 	for _, g := range grants {
-		for _, p := range g.Connectors {
+		if g.Topics != nil && g.Role > access.Viewer && slices.Contains(g.Connectors, access.AllConnectors) {
+			fmt.Fprintf(w, "warning: the role %s also covers other teams' connectors; add --connectors\n", g.Role)
+		}
+		for _, p := range slices.Concat(g.Connectors, g.Topics) {
 			if p == ".*" || strings.Contains(p, "-.*") || strings.Contains(p, "_.*") || strings.ContainsAny(p, "^$|") {
 				fmt.Fprintf(w, "warning: %q is not read as a regular expression; the only wildcards are * and ?\n", p)
 			}
@@ -200,7 +214,7 @@ func (f *usersFlags) token(c *cobra.Command, name string) error {
 	var grants []access.Grant
 	err := users.Edit(f.file, func(file *users.File) error {
 		u, exists := file.User(name)
-		if len(f.roles)+len(f.connectors) > 0 {
+		if len(f.roles)+len(f.connectors)+len(f.topics) > 0 {
 			var err error
 			grants, err = f.grants()
 			if err := errors.Join(users.CheckName(name), err); err != nil {
@@ -219,7 +233,7 @@ func (f *usersFlags) token(c *cobra.Command, name string) error {
 	})
 	if err == nil {
 		fmt.Fprintln(c.OutOrStdout(), text)
-		warnOfRegex(c.ErrOrStderr(), grants)
+		warnOfPatterns(c.ErrOrStderr(), grants)
 	}
 	return err
 }

@@ -84,7 +84,7 @@ func startWorker(ctx context.Context, mode workerconfig.Mode, props map[string]s
 		Worker: connectconfig.Worker{KeyConverter: v.String("key.converter"),
 			ValueConverter: v.String("value.converter"), HeaderConverter: v.String("header.converter")}}
 	o := node.Options{Settings: l.Settings, Plugins: p.plugins, Logs: logs, Log: log, Version: version, Commit: commit, Begun: begun, Host: l.host(), Alone: alone, Failed: p.fail, Finish: work,
-		ClientPlugins: p.jars.clientPlugins(),
+		ClientPlugins: p.jars.clientPlugins(), Users: l.rest.Users,
 		NewPeers: func(keys cluster.SessionKeys) (node.Peers, error) {
 			return restapi.NewClient(keys, l.rest.SignatureAlgorithm, l.rest.ClientTLS)
 		}}

@@ -23,13 +23,16 @@ func (o Options) HasRoles() bool { return len(o.Authenticators) > 0 }
 // configureRoles adds the users file and the limits of editors to o.
 func configureRoles(o *Options, s *workerconfig.Settings, log *slog.Logger, wrong *workerconfig.Problems) {
 	const usersSetting = "rest.users.file"
+	var file *users.Authenticator
 	if path := s.Values.String(usersSetting); path != "" {
-		if file, err := users.Load(path, log); err != nil {
+		var err error
+		if file, err = users.Load(path, log); err != nil {
 			wrong.Add(usersSetting, fmt.Errorf("%s: %w", usersSetting, err))
 		} else {
 			o.Authenticators = slices.Insert(o.Authenticators, 0, access.Authenticator(file))
 		}
 	}
+	o.Users = describeUsers(s, file, o.Passwords)
 	o.Limits = access.Limits{ProviderPrefixes: s.Values.List(access.PrefixesSetting), GroupID: s.Props["group.id"]}
 	wrong.Add(access.PrefixesSetting, access.CheckPrefixes(o.Limits.ProviderPrefixes))
 	o.Limits.SecretFolders = access.SecretFolders(o.Limits.ProviderPrefixes, s.Values.List(confine.ReadPathsSetting))

@@ -18,6 +18,7 @@ type clusterAPI struct {
 	signer     *signer                                      // nil: there are no other nodes
 	watch      *watchAPI
 	standalone bool
+	users      func() cluster.Users // may be nil
 }
 
 // ClusterView is the response of GET /cluster.
@@ -32,6 +33,10 @@ type ClusterView struct {
 	Moves       []MoveView `json:"moves"`
 	// BrokenLinks are the pairs of nodes between which REST requests fail.
 	BrokenLinks []cluster.BrokenLink `json:"unreachable_nodes,omitempty"`
+	// UsersDiffer are the nodes whose users or roles differ from the responding node's.
+	UsersDiffer []string `json:"users_differ,omitempty"`
+	// UsersDigest is sent only to other nodes.
+	UsersDigest string `json:"users_digest,omitempty"`
 	// Standstill is set while the responding node has no lease.
 	Standstill *cluster.Standstill `json:"standstill,omitempty"`
 	// Units is absent with units=false. The server leaves it nil and streams the units after the other members.
@@ -142,7 +147,11 @@ func (a *clusterAPI) view(w http.ResponseWriter, r *request) {
 		}
 		connector := r.query.Get("connector")
 		view := viewOf(v, connector)
-		view.BrokenLinks = a.watch.brokenLinks(ctx, r.query.Get("wait") != "false")
+		problems := a.watch.nodeProblems(ctx, r.query.Get("wait") != "false")
+		view.BrokenLinks, view.UsersDiffer = problems.Links, problems.UsersDiffer
+		if a.users != nil && cluster.Forwarded(ctx) {
+			view.UsersDigest = a.users().Digest
+		}
 		head := encode(view)
 		if r.query.Get("units") == "false" {
 			w.Header().Set("Content-Type", "application/json")

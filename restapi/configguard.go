@@ -20,6 +20,7 @@ import (
 // other nodes, which have done both.
 type configGuard struct {
 	herder           func(context.Context) (cluster.API, error)
+	nodes            func(context.Context) (cluster.Nodes, error) // nil: there is no cluster
 	plugins          Plugins
 	limits           access.Limits
 	hasRoles, audits bool
@@ -27,12 +28,13 @@ type configGuard struct {
 }
 
 func newConfigGuard(o Options) *configGuard {
-	return &configGuard{herder: o.Herder, plugins: o.Plugins, limits: o.Limits, hasRoles: o.HasRoles(),
+	return &configGuard{herder: o.Herder, nodes: o.Nodes, plugins: o.Plugins, limits: o.Limits, hasRoles: o.HasRoles(),
 		audits: o.Audit != nil, timeout: cmp.Or(o.RequestTimeout, requestTimeout)}
 }
 
 // create guards POST /connectors, whose body names the connector.
 func (g *configGuard) create(next handler) handler {
+	next = g.limitCreate(next)
 	checked := g.checking(g.record(next), func(ctx context.Context, p *access.Principal, r *request) error {
 		body, err := readCreate(r)
 		if err != nil {
@@ -54,6 +56,7 @@ func (g *configGuard) create(next handler) handler {
 
 // put guards PUT /connectors/{connector}/config.
 func (g *configGuard) put(next handler) handler {
+	next = g.limitConfig(toStore, next)
 	return g.checking(g.record(next), func(ctx context.Context, p *access.Principal, r *request) error {
 		config, err := configBody(r)
 		if err != nil {
@@ -66,6 +69,7 @@ func (g *configGuard) put(next handler) handler {
 // patch guards PATCH /connectors/{connector}/config. The limits apply to the merged configuration: otherwise an
 // editor could send a secret that an admin has referenced to a host of the editor's choice.
 func (g *configGuard) patch(next handler) handler {
+	next = g.limitConfig(toPatch, next)
 	return g.checking(g.record(next), func(ctx context.Context, p *access.Principal, r *request) error {
 		patch, err := configBody(r)
 		if err != nil {
@@ -75,19 +79,17 @@ func (g *configGuard) patch(next handler) handler {
 		if err := checkUnmasked(changes); err != nil {
 			return err
 		}
-		merged, err := storedConfig(ctx, g.herder, name)
+		stored, err := storedConfig(ctx, g.herder, name)
 		if err != nil {
 			return err
 		}
-		merged = maps.Clone(merged)
-		maps.DeleteFunc(merged, func(key string, _ string) bool { _, changed := patch[key]; return changed })
-		maps.Copy(merged, changes)
-		return g.checkLimits(ctx, p, name, merged)
+		return g.checkLimits(ctx, p, name, patched(stored, patch))
 	})
 }
 
 // validate guards the endpoints that check a configuration. They resolve its references and may connect to its hosts.
 func (g *configGuard) validate(next handler) handler {
+	next = g.limitConfig(toValidate, next)
 	checked := g.checking(next, func(ctx context.Context, p *access.Principal, r *request) error {
 		body, err := configBody(r)
 		if err != nil {

@@ -53,6 +53,9 @@ func (a *copyAPI) serve(w http.ResponseWriter, r *request,
 		if err != nil {
 			return err
 		}
+		if err := a.guard.limitCopy(ctx, r, &c); err != nil {
+			return err
+		}
 		plan, err := do(copier, ctx, c, a.permit)
 		if err == nil {
 			writeJSON(w, http.StatusOK, plan)

@@ -71,12 +71,12 @@ func (c *Client) Instances(ctx context.Context, base string) (out []cluster.Inst
 	return out, err
 }
 
-// brokenLinks returns the pairs of nodes between which requests fail; see [cluster.Watcher.BrokenLinks].
-func (a *watchAPI) brokenLinks(ctx context.Context, wait bool) []cluster.BrokenLink {
+// nodeProblems is [cluster.Watcher.NodeProblems].
+func (a *watchAPI) nodeProblems(ctx context.Context, wait bool) cluster.NodeProblems {
 	if a.watch != nil && a.clustered {
 		if watcher, err := a.watch(ctx); err == nil {
-			return watcher.BrokenLinks(ctx, wait)
+			return watcher.NodeProblems(ctx, wait)
 		}
 	}
-	return []cluster.BrokenLink{}
+	return cluster.NodeProblems{}
 }

@@ -19,7 +19,7 @@ func (a *herderAPI) checkHealth(r *request) cluster.Health {
 		return cluster.Health{Status: "starting", Message: "Worker is still starting up."}
 	}
 	health := herder.Health(ctx)
-	for _, link := range a.watch.brokenLinks(ctx, true) {
+	for _, link := range a.watch.nodeProblems(ctx, true).Links {
 		health.Message += " Warning: " + link.String() + "."
 	}
 	return health

@@ -1814,6 +1814,10 @@ paths:
                           type: array
                           description: Name patterns, in which * matches any text and ? one character.
                           items: {type: string}
+                        topics:
+                          type: array
+                          description: Topic patterns; absent if the role covers all topics.
+                          items: {type: string}
   /errors:
     get:
       operationId: getErrors
@@ -3948,6 +3952,13 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/Node'
+        users_differ:
+          type: array
+          description: The ids of the nodes whose users or roles differ from the responding node's.
+          items: {type: string}
+        users_digest:
+          type: string
+          description: Identifies the node's users and roles. Only other nodes receive it.
         unreachable_nodes:
           type: array
           description: Pairs of nodes between which REST requests fail.

@@ -258,11 +258,12 @@ func (c *Client) Reports(ctx context.Context, base, connector string) (out []clu
 // peerViewQuery asks for a node's view of the cluster without delay.
 const peerViewQuery = "units=false&wait=false"
 
-// BrokenLinks implements [cluster.Peers].
-func (c *Client) BrokenLinks(ctx context.Context, base string) ([]cluster.BrokenLink, error) {
+// Probe implements [cluster.Peers].
+func (c *Client) Probe(ctx context.Context, base string) (cluster.Probe, error) {
 	var view ClusterView
 	err := c.get(ctx, base, "/cluster", peerViewQuery, &view)
-	return slices.DeleteFunc(view.BrokenLinks, func(l cluster.BrokenLink) bool { return l.From != view.Node }), err
+	own := slices.DeleteFunc(view.BrokenLinks, func(l cluster.BrokenLink) bool { return l.From != view.Node })
+	return cluster.Probe{Node: view.Node, Links: own, UsersDigest: view.UsersDigest}, err
 }
 
 // Members implements [cluster.Peers].

@@ -37,7 +37,8 @@ func newAPI(serving context.Context, o Options, sign *signer, forward *forwarder
 		herder:  &herderAPI{runner: run, herder: o.Herder, plugins: o.Plugins, watch: watch},
 		plugins: &pluginAPI{runner: run, plugins: o.Plugins},
 		watch:   watch,
-		cluster: &clusterAPI{runner: run, nodes: o.Nodes, signer: sign, watch: watch, standalone: o.Standalone},
+		cluster: &clusterAPI{runner: run, nodes: o.Nodes, signer: sign, watch: watch, standalone: o.Standalone,
+			users: o.Users},
 		logs:    &logAPI{runner: run, loggers: o.Loggers, logs: o.Logs, herder: o.Herder, nodes: o.Nodes},
 		login:   newLoginAPI(o, forward),
 		copies:  &copyAPI{runner: run, guard: guard, copier: o.Copier},
@@ -65,6 +66,7 @@ func (a *api) routes() []route {
 	}
 	anyViewer := func(h handler) endpoint { return filtered(access.Viewer, h) }
 	hide, guard := a.redaction, a.guard
+	records := func(h handler) endpoint { return operator(guard.withinTopics(h)) }
 	rs := []route{
 		get("/", anyViewer(a.orPage(a.herder.root))),
 		get("/health", anyViewer(a.herder.health)),
@@ -102,13 +104,13 @@ func (a *api) routes() []route {
 			mPost: editor(recordBody(a.watch.importFindings))}},
 		{pattern: "/connectors/{connector}/findings/dismiss", body: []string{mPost},
 			methods: endpoints{mPost: operator(recordBody(redacted(hide, a.watch.dismiss, (*redactor).ownFindings)))}},
-		get("/connectors/{connector}/tap", operator(redacted(hide, a.watch.tap, (*redactor).allStrings))),
+		get("/connectors/{connector}/tap", records(redacted(hide, a.watch.tap, (*redactor).allStrings))),
 		get("/connectors/{connector}/dlq",
-			operator(revealing(auditlog.Records, redacted(hide, a.watch.letters, (*redactor).letters)))),
+			records(revealing(auditlog.Records, redacted(hide, a.watch.letters, (*redactor).letters)))),
 		{pattern: "/connectors/{connector}/dlq/replay", body: []string{mPost},
-			methods: endpoints{mPost: operator(recordBody(a.watch.replay))}},
+			methods: endpoints{mPost: records(recordBody(a.watch.replay))}},
 		{pattern: "/connectors/{connector}/dlq/discard", body: []string{mPost},
-			methods: endpoints{mPost: operator(recordBody(a.watch.discard))}},
+			methods: endpoints{mPost: records(recordBody(a.watch.discard))}},
 		{pattern: "/connectors/{connector}/signals", body: []string{mPost},
 			methods: endpoints{mPost: operator(recordBody(a.watch.signal))}},
 		{pattern: "/connectors/{connector}/remainders", methods: endpoints{

@@ -70,6 +70,8 @@ type Options struct {
 
 	// Authenticators identify the users that have roles, in this order. With any of them, roles are on.
 	Authenticators []access.Authenticator
+	// Users identifies the users and roles in use, which nodes compare. It may be nil.
+	Users func() cluster.Users
 	// Passwords is the file of Kafka Connect's basic authentication, or nil. Without it and without
 	// Authenticators, every client is an admin.
 	Passwords *users.PasswordFile

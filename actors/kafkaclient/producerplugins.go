@@ -16,6 +16,9 @@ import (
 // ProducerPlugins runs a producer's interceptors and partitioner. It is safe for concurrent use, and the methods
 // Prepare and Acknowledge of a nil value do nothing.
 type ProducerPlugins struct {
+	// CheckTopic, if set before the first Prepare, can refuse the topic to which an interceptor redirects a record.
+	CheckTopic func(topic string) error
+
 	plugins clientplugin.Plugins
 	classes kafkaprops.PluginClasses
 
@@ -73,6 +76,11 @@ func (p *ProducerPlugins) Prepare(ctx context.Context, client *kgo.Client, recs 
 		err := p.report(ctx)
 		if err == nil {
 			err = p.plugins.Send(ctx, records)
+		}
+		for i := 0; err == nil && p.CheckTopic != nil && i < len(recs); i++ {
+			if records[i].Topic != recs[i].Topic {
+				err = p.CheckTopic(records[i].Topic)
+			}
 		}
 		if err != nil {
 			return connectors.Errorf("running the producer's interceptor.classes: %w", err)

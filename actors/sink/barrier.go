@@ -137,6 +137,11 @@ func (r *putLoop) atBarrier(b *barrier) error {
 	task := r.parts.Load().Task
 	switch b.kind {
 	case assigned:
+		for _, tp := range b.parts {
+			if err := r.parts.Load().Limit.Check(tp.Topic); err != nil {
+				return err
+			}
+		}
 		for i, tp := range b.parts {
 			r.close([]connectors.TopicPartition{tp})
 			r.open[tp] = &openPartition{assignment: b.assignments[i]}

@@ -80,6 +80,13 @@ func (r *consumeLoop) loop(parts *Parts) error {
 
 // forward sends on the records of one poll. The group cannot take a partition away meanwhile.
 func (r *consumeLoop) forward(parts *Parts, fs kgo.Fetches) error {
+	for _, fetch := range fs { // the client may fetch before a refused assignment has ended the run
+		for _, t := range fetch.Topics {
+			if err := parts.Limit.Check(t.Topic); err != nil && t.Topic != "" {
+				return err
+			}
+		}
+	}
 	r.dropSkipped(fs)
 	r.member.skipCompacted(r.assigned.overtaken(fs))
 	var buf [8]polledEnd

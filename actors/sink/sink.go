@@ -19,10 +19,14 @@ import (
 	"github.com/troupeio/troupe/actors/task"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/kafkaprops"
+	"github.com/troupeio/troupe/internal/topiclimit"
 )
 
 // Parts are the plugins and clients of one run of a sink task.
 type Parts struct {
+	// Limit fails the task when the group assigns it a topic outside the limit.
+	Limit topiclimit.Limit
+
 	Task       connectors.SinkTask
 	TaskClass  string
 	Config     map[string]string

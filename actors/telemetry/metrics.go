@@ -95,6 +95,8 @@ type Cluster struct {
 	Leads   bool          // this node leads
 	Held    int           // connector instances and tasks that are assigned to this node
 
+	UsersDiffer int // other nodes whose users or roles differ
+
 	Terms, Evictions, Evicted, Moves int64 // counts; the table says of what
 
 	Standstill Standstill // zero: there is none

@@ -363,6 +363,8 @@ func table() []metric {
 		own("troupe_cluster_members_seen", "Of those, nodes that gossip sees alive, this one included.", func(v *view) float64 { return float64(v.cluster.Seen) }),
 		own("troupe_cluster_leading", "1 on the node that leads, else 0.", func(v *view) float64 { return oneIf(v.cluster.Leads) }),
 		own("troupe_cluster_assignments", "Connector instances and tasks that the assignment log gives to this node.", func(v *view) float64 { return float64(v.cluster.Held) }),
+		own("troupe_cluster_users_differ", "Other nodes whose users or roles differ from this node's.",
+			func(v *view) float64 { return float64(v.cluster.UsersDiffer) }),
 		ownTotal("troupe_cluster_leader_terms_total", "Terms of leadership that this node began.", func(v *view) float64 { return float64(v.cluster.Terms) }),
 		ownTotal("troupe_cluster_evictions_total", "Nodes that this node evicted because gossip could not reach them.", func(v *view) float64 { return float64(v.cluster.Evictions) }),
 		ownTotal("troupe_cluster_evicted_total", "Times that this node was evicted from the group and rejoined.", func(v *view) float64 { return float64(v.cluster.Evicted) }),

@@ -16,6 +16,7 @@ func (b *builder) producerPlugins(ctx context.Context, p *parts, props map[strin
 	err = b.openPlugins(ctx, p, kafkaprops.Producer, props, settings.Plugins,
 		func(plugins clientplugin.Plugins) connectors.Stopper {
 			out = kafkaclient.NewProducerPlugins(plugins, settings.Plugins, settings.BoundedBlock())
+			out.CheckTopic = b.guard().check
 			return out
 		})
 	return out, err

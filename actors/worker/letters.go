@@ -9,17 +9,22 @@ import (
 	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/kafkajob"
 	"github.com/troupeio/troupe/internal/kafkaprops"
+	"github.com/troupeio/troupe/internal/topiclimit"
 )
 
 // OpenQueue opens a connector's dead letter queue, which the caller closes. config is the connector's, resolved. It
 // is safe to call from any goroutine.
 func (w *Worker) OpenQueue(ctx context.Context, name string, config map[string]string) (*deadletter.Queue, error) {
+	topic := commonconfig.Parse(config).DeadLetters.Topic
+	if err := topiclimit.Of(config).Check(topic); err != nil {
+		return nil, err
+	}
 	env := kafkaprops.Env{Logger: w.Log, ClientID: "connector-letters-consumer-" + name}
 	cl, err := kafkajob.Open(kafkaprops.Consumer, letterProps(w.Props, config, name), env)
 	if err != nil {
 		return nil, configurationError("configuring the consumer of the dead letter queue", err)
 	}
-	return deadletter.OpenQueue(ctx, cl, commonconfig.Parse(config).DeadLetters.Topic)
+	return deadletter.OpenQueue(ctx, cl, topic)
 }
 
 // letterProps are the properties of a consumer that reads a dead letter queue: where the

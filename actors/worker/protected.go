@@ -4,44 +4,86 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/troupeio/troupe/actors/source"
 	"github.com/troupeio/troupe/codec/javaregex"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/configprovider"
 	"github.com/troupeio/troupe/internal/commonconfig"
+	"github.com/troupeio/troupe/internal/topiclimit"
 )
 
-// topicGuard keeps a source from writing to internal topics whose names come from its records or transforms, which no
-// check of the configuration can foresee. A task calls it once for each topic.
+// topicGuard keeps a task from using internal topics, and topics outside its limit, whose names come from records,
+// transforms or a pattern. No check of the configuration can foresee these names.
 type topicGuard struct {
 	refused []string
-	next    source.TopicEnsurer // nil: the broker creates topics
+	limit   topiclimit.Limit
 }
 
-// protect adds a [topicGuard] to next. It exempts a topic that is the value of a setting, because only admins may
-// store such a configuration.
-func (b *builder) protect(next source.TopicEnsurer) source.TopicEnsurer {
-	refused := slices.Clone(b.w.ProtectedTopics)
-	for _, value := range b.want.Connector {
-		refused = slices.DeleteFunc(refused, func(topic string) bool { return topic == strings.TrimSpace(value) })
+// guard returns the task's guard. Without a limit it exempts an internal topic that is the value of a setting, because
+// only admins may store such a configuration.
+func (b *builder) guard() topicGuard {
+	g := topicGuard{slices.Clone(b.w.ProtectedTopics), topiclimit.Of(b.want.Connector)}
+	if !g.limit.Active() {
+		for _, value := range b.want.Connector {
+			g.refused = slices.DeleteFunc(g.refused, func(t string) bool { return t == strings.TrimSpace(value) })
+		}
 	}
-	if len(refused) == 0 {
-		return next
-	}
-	return topicGuard{refused, next}
+	return g
 }
 
-// Ensure implements [source.TopicEnsurer].
-func (g topicGuard) Ensure(ctx context.Context, topic string) error {
+func (g topicGuard) check(topic string) error {
 	if slices.Contains(g.refused, topic) {
 		return connectors.ConfigError("a record is addressed to the internal topic %s; change the connector's "+
 			"topic settings or routing transforms", topic)
 	}
-	if g.next == nil {
-		return nil
+	return g.limit.Check(topic)
+}
+
+// guardedTopics checks each topic of a source before the topic is created or written.
+type guardedTopics struct {
+	topicGuard
+	next source.TopicEnsurer // nil: the broker creates topics
+}
+
+// protect adds the task's guard to next.
+func (b *builder) protect(next source.TopicEnsurer) source.TopicEnsurer {
+	return guardedTopics{b.guard(), next}
+}
+
+// Ensure implements [source.TopicEnsurer].
+func (g guardedTopics) Ensure(ctx context.Context, topic string) error {
+	if err := g.check(topic); err != nil || g.next == nil {
+		return err
 	}
 	return g.next.Ensure(ctx, topic)
+}
+
+// matchTimeout bounds the listing of topics during a validation.
+const matchTimeout = 5 * time.Second
+
+// RefusedMatches returns a refusal if the topics.regex of a sink matches an existing topic outside the sink's limit.
+// config is resolved. If Kafka does not respond, the check is left to the tasks.
+func RefusedMatches(ctx context.Context, c Config, config map[string]string) []Refusal {
+	limit, regex := topiclimit.Of(config), commonconfig.Parse(config).TopicsRegex
+	if !limit.Active() || regex == "" {
+		return nil
+	}
+	adm, err := (&Worker{Config: c}).admin(config["name"], config)
+	if err != nil {
+		return nil
+	}
+	defer adm.Close()
+	ctx, cancel := context.WithTimeout(ctx, matchTimeout)
+	defer cancel()
+	topics, _ := matching(ctx, adm, regex)
+	for _, topic := range topics {
+		if err := limit.Check(topic); err != nil {
+			return []Refusal{{"topics.regex", err}}
+		}
+	}
+	return nil
 }
 
 // checkSubscription refuses a sink that reaches a protected topic through a config provider, whose value may have

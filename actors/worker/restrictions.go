@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/confine"
 	"github.com/troupeio/troupe/internal/kafkaprops"
+	"github.com/troupeio/troupe/internal/topiclimit"
 )
 
 // Refusal is a setting whose value the worker's restrictions forbid.
@@ -18,12 +20,12 @@ type Refusal struct {
 	Err     error
 }
 
-// Refusals returns the settings of a resolved connector configuration that name a denied plugin, or a file outside
-// the allowed folders. Paths inside a JDBC URL are checked by its parser.
+// Refusals returns the settings of a resolved connector configuration that name a denied plugin, a file outside
+// the allowed folders, or a topic outside its limit. Paths inside a JDBC URL are checked by its parser.
 func Refusals(reg *connectors.Registry, config map[string]string) (out []Refusal) {
-	access := confine.Write
+	access, kind := confine.Write, connectors.SinkKind
 	if p, ok := reg.Connector(config["connector.class"]); ok && p.Kind == connectors.SourceKind {
-		access = confine.Read
+		access, kind = confine.Read, p.Kind
 	}
 	runs, found := reg.Choose(connectors.ConnectorChoice(config))
 	native := found && runs.Location == ""
@@ -37,6 +39,10 @@ func Refusals(reg *connectors.Registry, config map[string]string) (out []Refusal
 		if err != nil {
 			out = append(out, Refusal{setting, err})
 		}
+	}
+	violations := topiclimit.Violations(config, kind)
+	for _, setting := range slices.Sorted(maps.Keys(violations)) {
+		out = append(out, Refusal{setting, violations[setting]})
 	}
 	return out
 }
@@ -91,6 +97,9 @@ func checkFile(setting, value string, access confine.Access, native bool) error 
 // failure returns the error that fails a stored connector.
 func (r Refusal) failure() error {
 	err := connectors.ConfigError("%w (setting %s)", r.Err, r.Setting)
+	if _, ok := errors.AsType[topiclimit.Error](r.Err); ok {
+		return err // the worker's settings are no cure
+	}
 	return advice.With(err, advice.Permission, advice.Edit("Change "+r.Setting+
 		", or have an administrator allow its value in the worker's settings.", r.Setting))
 }

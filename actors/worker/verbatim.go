@@ -57,6 +57,7 @@ const (
 // restoreTarget implements source.Destination. The produce loop owns it.
 type restoreTarget struct {
 	creator topicCreator
+	guard   topicGuard
 	losses  *finding.Recorder
 	task    contract.Restorer
 	client  *kgo.Client // the task's producer
@@ -73,7 +74,7 @@ func (b *builder) newRestoreTarget(config map[string]string, task contract.Resto
 	groups, _ := parseTopicGroups(b.w.TopicCreation, config) // newTopicCreator has returned the error
 	groups = append(groups, topicGroup{replicas: -1, replicasSetting: "topic.creation.default.replication.factor"})
 	return &restoreTarget{creator: topicCreator{w: b.w, id: b.id, config: config, groups: groups, log: b.common.Log},
-		losses: b.common.Losses, task: task, client: client, topics: make(map[string]*targetTopic)}
+		guard: b.guard(), losses: b.common.Losses, task: task, client: client, topics: make(map[string]*targetTopic)}
 }
 
 // Admit implements source.Destination.
@@ -98,6 +99,9 @@ func (t *restoreTarget) Admit(ctx context.Context, r *data.Record) (err error) {
 
 // prepare creates a record's topic if it is missing, and checks it.
 func (t *restoreTarget) prepare(ctx context.Context, r *data.Record) (*targetTopic, error) {
+	if err := t.guard.check(r.Topic); err != nil {
+		return nil, err
+	}
 	want := max(t.task.OriginalPartitions(r.SourcePartition), r.Partition+1)
 	have, err := t.countPartitions(ctx, r.Topic)
 	if err == nil && have == 0 && t.creator.w.TopicCreation {

@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/assign"
 	"github.com/troupeio/troupe/cluster/group"
+	"github.com/troupeio/troupe/internal/topiclimit"
 )
 
 // AwaitLeft implements [cluster.Nodes].
@@ -80,6 +81,8 @@ func (c *Coordinator) View(context.Context) (cluster.View, error) {
 		nv := cluster.NodeView{ID: p.ID, Member: p.Member, Boot: p.Boot, URL: p.URL, Gossip: p.Gossip,
 			Version: p.Version, State: "running",
 			Capacity: cmp.Or(p.Capacity, 1), Labels: maps.Clone(p.Labels), Connectors: loads[p.Member].connectors, Tasks: loads[p.Member].tasks}
+		nv.LimitsTopics = p.Labels[topiclimit.LabelKey] != ""
+		delete(nv.Labels, topiclimit.LabelKey)
 		switch d := drains[p.ID].Drain; {
 		case c.roster.isGone(p.Member):
 			nv.State = "gone"

@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/cluster/plugins"
 	"github.com/troupeio/troupe/internal/tablecopy"
+	"github.com/troupeio/troupe/internal/topiclimit"
 )
 
 // The values of collection.name.format.
@@ -171,6 +172,12 @@ func (p *planning) checkTopics(ctx context.Context) error {
 		slices.ContainsFunc(p.tables, func(t table) bool { return unusual.MatchString(nameOf(t)) })) {
 		p.source[namingSetting] = unicodeNaming
 		return p.checkTopics(ctx)
+	}
+	for _, t := range p.tables {
+		if err := topiclimit.Of(p.source).Check(topic(t.Schema, t.Name)); err != nil {
+			p.problem(cluster.CopySource, "The table %s cannot be copied: %w", nameOf(t), err)
+			break
+		}
 	}
 	for _, pair := range pairs {
 		p.problem(cluster.CopySource, "The tables %s would share a topic. Put one of them into another copy.", pair)

@@ -57,7 +57,8 @@ func (in *Inspector) diagnose(ctx context.Context, s *store.Snapshot, names []st
 		if err != nil {
 			return nil, err
 		}
-		shared.Leader, shared.Standstill, shared.Links = view.Leader, view.Standstill, in.BrokenLinks(ctx, false)
+		shared.Leader, shared.Standstill = view.Leader, view.Standstill
+		shared.Links = in.NodeProblems(ctx, false).Links
 		for _, u := range view.Units {
 			units[u.Unit.Connector] = append(units[u.Unit.Connector], u)
 		}

@@ -42,6 +42,8 @@ type Options struct {
 	Cluster Cluster
 	Peers   cluster.Peers
 	Log     *slog.Logger
+	// Users returns this node's users; nil: they are not compared with other nodes' users.
+	Users func() cluster.Users
 }
 
 // Cluster is what an [Inspector] needs of the cluster.
@@ -87,7 +89,7 @@ type Inspector struct {
 	failedLags   *survey[cluster.ConnectorLag] // by connector
 	databases    *examiner
 	passed       *survey[[]uint32]             // by connector: the values of stats.Account.Passed
-	othersLinks  *survey[[]cluster.BrokenLink] // has one key
+	probes       *survey[cluster.NodeProblems] // has one key
 	ownLinks     links
 	risks        configRisks
 }
@@ -97,7 +99,7 @@ var _ cluster.Watcher = (*Inspector)(nil)
 // New returns an inspector. The caller closes it.
 func New(o Options) *Inspector {
 	in := &Inspector{o: o, letterCounts: newSurvey[letterCount](), failedLags: newSurvey[cluster.ConnectorLag](),
-		passed: newSurvey[[]uint32](), othersLinks: newSurvey[[]cluster.BrokenLink]()}
+		passed: newSurvey[[]uint32](), probes: newSurvey[cluster.NodeProblems]()}
 	in.databases = &examiner{newSurvey[examination](), &in.o, in.configOf}
 	return in
 }
@@ -108,5 +110,5 @@ func (in *Inspector) Close() {
 	in.failedLags.close()
 	in.databases.close()
 	in.passed.close()
-	in.othersLinks.close()
+	in.probes.close()
 }

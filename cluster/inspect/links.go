@@ -68,13 +68,13 @@ func (l *links) among(members map[string]bool) []cluster.BrokenLink {
 	return out
 }
 
-// BrokenLinks implements [cluster.Watcher].
-func (in *Inspector) BrokenLinks(ctx context.Context, wait bool) []cluster.BrokenLink {
+// NodeProblems implements [cluster.Watcher].
+func (in *Inspector) NodeProblems(ctx context.Context, wait bool) cluster.NodeProblems {
 	if in.o.Cluster == nil {
-		return []cluster.BrokenLink{}
+		return cluster.NodeProblems{}
 	}
-	probe := in.othersLinks.refresh("",
-		func(_ []cluster.BrokenLink, age time.Duration) bool { return age >= probeInterval }, in.probe)
+	probe := in.probes.refresh("",
+		func(_ cluster.NodeProblems, age time.Duration) bool { return age >= probeInterval }, in.probe)
 	if wait {
 		await(ctx, probeWait, probe)
 	}
@@ -83,8 +83,9 @@ func (in *Inspector) BrokenLinks(ctx context.Context, wait bool) []cluster.Broke
 		members[n.ID] = true
 	}
 	out := in.ownLinks.among(members)
-	if others, age, ok := in.othersLinks.get(""); ok && age < 2*probeInterval {
-		for _, l := range others {
+	others, age, _ := in.probes.get("")
+	if age < 2*probeInterval {
+		for _, l := range others.Links {
 			if members[l.From] && members[l.To] {
 				out = append(out, l)
 			}
@@ -95,15 +96,21 @@ func (in *Inspector) BrokenLinks(ctx context.Context, wait bool) []cluster.Broke
 	slices.SortFunc(out, func(a, b cluster.BrokenLink) int {
 		return cmp.Or(cmp.Compare(foreign(a), foreign(b)), cmp.Compare(a.To, b.To))
 	})
-	return out
+	differ := slices.DeleteFunc(slices.Clone(others.UsersDiffer), func(id string) bool { return !members[id] })
+	return cluster.NodeProblems{Links: out, UsersDiffer: differ}
 }
 
-// probe asks the other nodes for their broken links, which also tests this node's links to them.
-func (in *Inspector) probe(ctx context.Context, _ []cluster.BrokenLink) ([]cluster.BrokenLink, error) {
-	var out []cluster.BrokenLink
+// probe asks the other nodes for their broken links and their users, which also tests this node's links to them.
+func (in *Inspector) probe(ctx context.Context, _ cluster.NodeProblems) (out cluster.NodeProblems, _ error) {
 	in.askOthers(ctx, func(ctx context.Context, url string) (func(), error) {
-		theirs, err := in.o.Peers.BrokenLinks(ctx, url)
-		return func() { out = append(out, theirs...) }, err
+		theirs, err := in.o.Peers.Probe(ctx, url)
+		return func() {
+			out.Links = append(out.Links, theirs.Links...)
+			if in.o.Users != nil && in.o.Users().DifferFrom(theirs) {
+				out.UsersDiffer = append(out.UsersDiffer, theirs.Node)
+			}
+		}, err
 	})
+	slices.Sort(out.UsersDiffer)
 	return out, nil
 }

@@ -159,7 +159,7 @@ func (n *Node) services(c *Core, l local) cluster.Services {
 		Copier: &dbcopy.Copier{Herder: c.herder, Configs: c.stores.configs, Plugins: n.Plugins, Topics: l.work}}
 	o := inspect.Options{Node: n.Worker, WorkerID: n.Worker, Herder: c.herder, Configs: c.stores.configs,
 		Offsets: c.stores.offsets, History: c.stores.history, Plugins: n.Plugins, Local: l,
-		Log: n.Logs.Logger(telemetry.LogHerder)}
+		Users: n.Users, Log: n.Logs.Logger(telemetry.LogHerder)}
 	o.Series, o.Revisions, o.Findings = n.series, c.history, c.stores.findings
 	if k := c.member; k != nil {
 		o.Node, o.Cluster, o.Peers, o.SeriesPeers = k.who.id, k.co, k.peers, k.peers

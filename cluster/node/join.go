@@ -23,6 +23,7 @@ import (
 	"github.com/troupeio/troupe/cluster/store"
 	"github.com/troupeio/troupe/cluster/txsupport"
 	"github.com/troupeio/troupe/cluster/workerconfig"
+	"github.com/troupeio/troupe/internal/topiclimit"
 )
 
 // identity is who this process is in its cluster.
@@ -56,6 +57,7 @@ func labelsOf(s *workerconfig.Settings) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("Invalid value %s for configuration node.labels: %w", text, err)
 	}
+	labels[topiclimit.LabelKey] = topiclimit.LabelValue
 	return labels, nil
 }
 

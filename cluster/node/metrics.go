@@ -39,6 +39,7 @@ func (n *Node) metricsHandler(ctx context.Context, c *Core, w *worker.Worker, st
 		mc.Rebalance = func() telemetry.Rebalance { return rebalanceOf(co.Metrics()) }
 		mc.Cluster = func() telemetry.Cluster {
 			out := clusterOf(co.Metrics())
+			out.UsersDiffer = len(c.Services.Watcher.NodeProblems(ctx, false).UsersDiffer)
 			if s := co.Lease().Standstill(); s != nil {
 				out.Standstill = telemetry.Standstill{State: s.State, Reason: co.Gate.Status().Reason,
 					Coordinator: s.Coordinator, Lasted: time.Since(s.Since)}

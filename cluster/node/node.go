@@ -46,6 +46,8 @@ type Options struct {
 	PluginMetrics func(context.Context) []telemetry.Sample
 	// ProtectedTopics is passed to [worker.Config].
 	ProtectedTopics []string
+	// Users returns the users of the REST API, which nodes compare. It may be nil.
+	Users func() cluster.Users
 	// ClientPlugins is passed to [worker.Config].
 	ClientPlugins clientplugin.Host
 	// Finish hears how far connectors and tasks are; nil: the worker does not end with their

@@ -326,6 +326,9 @@ func (p *Catalog) validate(ctx context.Context, config map[string]*string, order
 		addOwnErrors(&infos, values)
 		nameArchives(&infos, values)
 	}
+	if err == nil && infos.ErrorCount == 0 && !p.offline {
+		addRefusals(&infos, worker.RefusedMatches(ctx, worker.Config{Props: p.Props}, resolved), given, req.Hide)
+	}
 	return infos, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/commonconfig"
+	"github.com/troupeio/troupe/internal/topiclimit"
 )
 
 // ownErrors checks the settings that Kafka Connect does not have and no definition declares.
@@ -28,6 +29,11 @@ func ownErrors(config map[string]string) map[string]error {
 	}
 	if err := commonconfig.Check(config, commonconfig.VerifyInterval); err != nil {
 		out[commonconfig.VerifyInterval] = err
+	}
+	if patterns := topiclimit.Of(config).Patterns; patterns != nil {
+		if err := topiclimit.CheckPatterns(patterns); err != nil {
+			out[topiclimit.Setting] = fmt.Errorf("Invalid value for configuration %s: %w", topiclimit.Setting, err)
+		}
 	}
 	rules := commonconfig.Parse(config).Placement
 	if _, _, err := placement.ParseRules(rules.Require, ""); err != nil {

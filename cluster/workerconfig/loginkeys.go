@@ -15,7 +15,7 @@ var loginKeys = []configdef.Key{
 			"TLS settings with the prefix `rest.oidc.` apply to its connections."},
 	{Name: "rest.oidc.roles", Type: configdef.String, Importance: configdef.Medium, Group: "Troupe", Order: 64,
 		Doc: "The roles of groups, separated by semicolons: `GROUP=ROLE` or `GROUP=ROLE:PATTERN,PATTERN`. The group " +
-			"`*` contains every user of the provider."},
+			"`*` contains every user of the provider. `[topics:PATTERN,PATTERN]` after a role limits its topics."},
 	{Name: "rest.oidc.groups.claim", Type: configdef.List, Default: "groups", Importance: configdef.Medium,
 		Group: "Troupe", Order: 65,
 		Doc: "The claims that list a user's groups. Dots select a nested claim, as in `realm_access.roles`."},

@@ -13,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/namepattern"
 	"github.com/troupeio/troupe/internal/redact"
+	"github.com/troupeio/troupe/internal/topiclimit"
 )
 
 func diffFlags(fs *pflag.FlagSet, c *call) {
@@ -96,6 +97,7 @@ func compare(ctx context.Context, c *call, w wanted) (ch change, err error) {
 	if err := c.get(ctx, at(w.Name)+"/config", &ch.stored); err != nil && !isStatus(err, http.StatusNotFound) {
 		return ch, err
 	}
+	ch.Config = topiclimit.Keep(ch.stored, ch.Config)
 	if ch.isNew() || w.State == nil {
 		return ch, nil
 	}

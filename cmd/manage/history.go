@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/troupeio/troupe/internal/redact"
+	"github.com/troupeio/troupe/internal/topiclimit"
 	"github.com/troupeio/troupe/restapi"
 )
 
@@ -127,6 +128,7 @@ func rollback(ctx context.Context, c *call) error {
 	if err := c.get(ctx, at(name), &current); err != nil && !isStatus(err, http.StatusNotFound) {
 		return err
 	}
+	keepLimit(revisions, current.Config)
 	target, err := rollbackTarget(revisions, current.Config, c.args)
 	if err != nil {
 		return err
@@ -153,6 +155,21 @@ func rollback(ctx context.Context, c *call) error {
 		return err
 	}
 	return c.putConfig(ctx, name, target.Config, done)
+}
+
+// keepLimit gives all revisions the connector's latest topic limit, so that a rollback does not lift or widen it.
+func keepLimit(revisions []restapi.Revision, latest map[string]string) {
+	for i, r := range revisions {
+		if r.Deleted {
+			continue
+		}
+		if latest == nil { // the connector is deleted
+			latest = r.Config
+		}
+		if limit := topiclimit.Of(latest); limit.Active() {
+			revisions[i].Config = limit.Apply(r.Config)
+		}
+	}
 }
 
 // rollbackTarget returns the revision that args name, or else the newest configuration other than the current one.

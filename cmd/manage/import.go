@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupeio/troupe/internal/errtext"
 	"github.com/troupeio/troupe/internal/namepattern"
+	"github.com/troupeio/troupe/internal/topiclimit"
 	"github.com/troupeio/troupe/restapi"
 )
 
@@ -153,7 +154,7 @@ func (im *importer) createStopped(ctx context.Context, k *savedConnector) (bool,
 	if err := checkUnmasked(current.Config); err != nil {
 		return false, err
 	}
-	same := len(changedKeys(current.Config, k.Config)) == 0
+	same := len(changedKeys(current.Config, topiclimit.Keep(current.Config, k.Config))) == 0
 	if im.replace {
 		err := im.setState(ctx, k.Name, stopped, "stopped for the import") // waits for the last commit
 		if err == nil && !same {

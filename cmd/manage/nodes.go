@@ -57,8 +57,15 @@ func nodes(ctx context.Context, c *call) error {
 	} else if len(v.Nodes) == 0 {
 		return wrong("this worker is alone: there is no cluster")
 	}
+	printed := func(n restapi.NodeView) object {
+		o := printedNode(n)
+		if slices.Contains(v.UsersDiffer, n.ID) {
+			o["users_differ"] = true
+		}
+		return o
+	}
 	t := &table{head: []string{"NODE", "STATE", "CONNECTORS", "TASKS", "VERSION", "LABELS", "ADDRESS"},
-		right: map[int]bool{2: true, 3: true}, values: printedList(v.Nodes, printedNode)}
+		right: map[int]bool{2: true, 3: true}, values: printedList(v.Nodes, printed)}
 	for _, n := range v.Nodes {
 		var labels []string
 		for _, k := range slices.Sorted(maps.Keys(n.Labels)) {
@@ -78,10 +85,15 @@ func nodes(ctx context.Context, c *call) error {
 	return err
 }
 
-// printClusterProblems names a standstill, and the pairs of nodes that can't reach each other.
+// printClusterProblems names a standstill, nodes with other users, and nodes that can't reach each other.
 func printClusterProblems(c *call, v *restapi.ClusterView) {
 	if v.Standstill != nil {
 		fmt.Fprintf(c.Out, "Standstill: %s.\n", v.Standstill)
+	}
+	if len(v.UsersDiffer) > 0 {
+		fmt.Fprintf(c.Out, "Users differ: the users or roles of %s differ from those of %s. Give all nodes the same "+
+			"users file, role settings and release.\n", c.filter.line(strings.Join(v.UsersDiffer, ", ")),
+			c.filter.line(v.Node))
 	}
 	for _, link := range v.BrokenLinks {
 		fmt.Fprintf(c.Out, "Unreachable: %s.\n", c.filter.line(link.String()))

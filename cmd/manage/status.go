@@ -31,6 +31,8 @@ type overview struct {
 	Unhealthy  []problem            `json:"unhealthy"`
 	AtRisk     []problem            `json:"at_risk,omitempty"` // the healthy connectors that have risks
 	Links      []cluster.BrokenLink `json:"unreachable_nodes"`
+
+	UsersDiffer []string `json:"users_differ,omitempty"` // node IDs
 }
 
 // failure is a FAILED connector instance or task.
@@ -59,7 +61,7 @@ func unitName(connector string, task int) string {
 func summarize(v *restapi.ClusterView, all map[string]*connector) *overview {
 	o := &overview{Cluster: printedCluster(v), Connectors: len(all), Failures: []failure{},
 		TaskStates: make(map[string]int), Unhealthy: []problem{},
-		Links: append([]cluster.BrokenLink{}, v.BrokenLinks...)}
+		Links: append([]cluster.BrokenLink{}, v.BrokenLinks...), UsersDiffer: v.UsersDiffer}
 	names := slices.Sorted(maps.Keys(all))
 	labels := make(map[string]string)
 	for _, name := range names {

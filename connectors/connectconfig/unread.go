@@ -9,6 +9,7 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/commonconfig"
+	"github.com/troupeio/troupe/internal/topiclimit"
 )
 
 // Unread is a setting of a connector that nothing reads, most likely a slip of the pen.
@@ -83,6 +84,7 @@ func (f *finder) ofPart(key, between string) (unread *Unread, ok bool) {
 
 // placementSettings are Troupe's own, which every connector has.
 var placementSettings = []string{"placement.require", "placement.avoid", "placement.weight", connectors.PreferSetting, "plugin.host.isolation", "plugin.host.memory",
+	topiclimit.Setting, topiclimit.RoleSetting,
 	"errors.deadletterqueue.preview", "errors.deadletterqueue.timestamp", "tap.preview", ThrottleRecords, ThrottleBytes,
 	commonconfig.VerifyInterval, commonconfig.VerifyIgnore}
 

@@ -23,6 +23,9 @@ const (
 
 const requireSetting = "placement.require"
 
+// Settings returns the names of the settings that [Limit.Apply] changes.
+func Settings() []string { return []string{Setting, RoleSetting, requireSetting} }
+
 // Of returns the limit in a connector's configuration.
 func Of(config map[string]string) Limit {
 	return Limit{Patterns: commonconfig.List(config[Setting]), Role: config[RoleSetting]}

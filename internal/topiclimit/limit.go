@@ -63,6 +63,12 @@ func (l Limit) CheckGroup(group string) error {
 	return l.refusal("the consumer group " + group)
 }
 
+// Error reports a topic or group outside a limit.
+type Error struct{ error }
+
+// Unwrap returns the configuration error with its cure.
+func (e Error) Unwrap() error { return e.error }
+
 func (l Limit) refusal(subject string) error {
 	origin := Setting
 	if l.Role != "" {
@@ -70,6 +76,6 @@ func (l Limit) refusal(subject string) error {
 	}
 	err := connectors.ConfigError("%s is outside the topic patterns of %s (%s)", subject, origin,
 		strings.Join(l.Patterns, ","))
-	return advice.With(err, advice.Permission, advice.Outside("Change the connector's topic settings or routing "+
-		"transforms, or have an admin extend the role's topic patterns and the connector's "+Setting+"."))
+	return Error{advice.With(err, advice.Permission, advice.Outside("Change the connector's topic settings or "+
+		"routing transforms, or have an admin extend the role's topic patterns and the connector's "+Setting+"."))}
 }

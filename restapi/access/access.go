@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/namepattern"
 )
 
@@ -69,11 +70,25 @@ func NewGrant(role Role, patterns []string) (Grant, error) {
 	return Grant{Role: role, Connectors: patterns}, nil
 }
 
-// topicsStart precedes a grant's topic patterns. Earlier releases refuse a bracket, so they cannot ignore the patterns.
-const topicsStart = "[topics:"
+// TopicsStart precedes a grant's topic patterns. Earlier releases refuse a bracket, so they cannot ignore the patterns.
+const TopicsStart = "[topics:"
 
-// ParseGrant reads ROLE or ROLE:PATTERN,PATTERN. Without patterns the role covers all connectors.
+// ParseGrant reads ROLE or ROLE:PATTERN,PATTERN, optionally followed by [topics:PATTERN,PATTERN]. Without patterns the
+// role covers all connectors and all topics.
 func ParseGrant(text string) (Grant, error) {
+	text, topics, hasTopics := strings.Cut(text, TopicsStart)
+	grant, err := parseConnectors(text)
+	if err != nil || !hasTopics {
+		return grant, err
+	}
+	topics, closed := strings.CutSuffix(strings.TrimSpace(topics), "]")
+	if !closed {
+		return Grant{}, fmt.Errorf("the topic patterns of the role %s must come last and end with ]", grant.Role)
+	}
+	return grant.WithTopics(commonconfig.List(topics))
+}
+
+func parseConnectors(text string) (Grant, error) {
 	name, list, limited := strings.Cut(text, ":")
 	role, err := ParseRole(name)
 	if err != nil {
@@ -94,7 +109,7 @@ func (g Grant) String() string {
 	if g.Topics == nil {
 		return g.withoutTopics()
 	}
-	return g.withoutTopics() + topicsStart + strings.Join(g.Topics, ",") + "]"
+	return g.withoutTopics() + TopicsStart + strings.Join(g.Topics, ",") + "]"
 }
 
 func (g Grant) withoutTopics() string {

@@ -68,7 +68,7 @@ func parseBindings(text string) ([]binding, error) {
 // cn=admin,ou=groups does not count.
 func hasGrant(group string) bool {
 	name, rest, _ := strings.Cut(group, "=")
-	end := strings.IndexAny(rest, ":, ")
+	end := strings.IndexAny(rest, ":,[ ")
 	if end < 0 || strings.EqualFold(name, "cn") {
 		return false
 	}

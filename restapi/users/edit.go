@@ -60,10 +60,19 @@ func (f *File) Put(u User) error {
 	entry := struct {
 		Password string              `yaml:"password,omitempty"`
 		Roles    map[string][]string `yaml:"roles,flow"`
+		Topics   map[string][]string `yaml:"topics,flow,omitempty"`
 		Tokens   []Token             `yaml:"tokens,omitempty"`
-	}{u.Password, make(map[string][]string), u.Tokens}
+	}{u.Password, make(map[string][]string), make(map[string][]string), u.Tokens}
 	for _, g := range u.Grants {
-		entry.Roles[g.Role.String()] = append(entry.Roles[g.Role.String()], g.Connectors...)
+		role := g.Role.String()
+		if entry.Roles[role] != nil && !slices.Equal(entry.Topics[role], g.Topics) {
+			return fmt.Errorf("the role %s is given twice with different topic patterns; a user has one list for "+
+				"each role", role)
+		}
+		entry.Roles[role] = append(entry.Roles[role], g.Connectors...)
+		if g.Topics != nil {
+			entry.Topics[role] = g.Topics
+		}
 	}
 	value, mapping := new(yaml.Node), f.document.Content[0]
 	if err := value.Encode(entry); err != nil {

@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -166,23 +167,55 @@ func parseUser(name string, entry *yaml.Node) (User, error) {
 	if err := CheckName(name); err != nil {
 		return u, err
 	}
+	var topics *yaml.Node
 	err := eachMember(entry, func(member string, value *yaml.Node) (err error) {
 		switch member {
 		case "password":
 			u.Password, err = value.Value, checkHash(value.Value)
 		case "roles":
 			u.Grants, err = parseGrants(value)
+		case "topics":
+			topics = value
 		case "tokens":
 			u.Tokens, err = parseTokens(value)
 		default:
-			err = errors.New("a user has only the members password, roles and tokens")
+			err = errors.New("a user has only the members password, roles, topics and tokens")
 		}
 		return err
 	})
 	if err == nil && len(u.Grants) == 0 {
 		err = errors.New("the user has no roles")
 	}
+	if err == nil && topics != nil {
+		err = addTopics(u.Grants, topics)
+	}
 	return u, err
+}
+
+// addTopics limits grants by the member topics, which maps roles to topic patterns.
+func addTopics(grants []access.Grant, topics *yaml.Node) error {
+	errForm := errors.New(`topics needs a list of patterns for each limited role, such as {editor: ["orders.*"]}`)
+	if topics.Kind != yaml.MappingNode {
+		return errForm
+	}
+	return eachMember(topics, func(name string, value *yaml.Node) error {
+		role, err := access.ParseRole(name)
+		var patterns []string
+		switch {
+		case err != nil:
+			return err
+		case value.Decode(&patterns) != nil:
+			return errForm
+		case !slices.ContainsFunc(grants, func(g access.Grant) bool { return g.Role == role }):
+			return errors.New("topics names a role that the user does not have")
+		}
+		for i, g := range grants {
+			if g.Role == role && err == nil {
+				grants[i], err = g.WithTopics(patterns)
+			}
+		}
+		return err
+	})
 }
 
 func checkHash(hash string) error {

@@ -110,10 +110,10 @@ func (b *backup) startSink() {
 }
 
 // restore starts a source that has the name of its topic.
-func (b *backup) restore(topic string) {
-	b.put(topic, "source.S3SourceConnector", "s3.poll.interval.ms", "200", "record.batch.max.size", "7",
+func (b *backup) restore(topic string, settings ...string) {
+	b.put(topic, "source.S3SourceConnector", append(settings, "s3.poll.interval.ms", "200", "record.batch.max.size", "7",
 		"transforms", "r", "transforms.r.type", "org.apache.kafka.connect.transforms.RegexRouter",
-		"transforms.r.regex", ".+", "transforms.r.replacement", topic)
+		"transforms.r.regex", ".+", "transforms.r.replacement", topic)...)
 }
 
 // killIn calls work, and kills the worker during one of the next requests of a kind.
@@ -178,6 +178,10 @@ func TestBackup(t *testing.T) {
 	for _, topic := range []string{small, stamping, expiring} {
 		b.restore(topic)
 	}
+	foreign := b.name + "-foreign"
+	b.restore(foreign, "troupe.allowed.topics", "orders.*")
+	b.node.WaitTrace(foreign, "RUNNING FAILED FAILED", "the topic "+foreign+" is outside")
+	harness.CreateTopic(t, b.kafka, foreign, 1) // fails if the restore has created it
 	b.node.WaitTrace(small, "RUNNING FAILED FAILED", "only 1 of the original's 4 partitions")
 	b.node.WaitTrace(stamping, "RUNNING FAILED FAILED", "LogAppendTime")
 	tier.Eventually(t, "the finding", func() bool { return strings.Contains(b.findings(expiring), "restore_expires") })

@@ -159,6 +159,7 @@ export interface Cluster {
   leader: string | null;
   nodes: ClusterNode[];
   unreachable: string[];
+  users_differ?: string[];
   unreachable_nodes?: { from: string; to: string; url: string; error: string }[];
   moves: Move[];
   standstill?: { state: string; since: string; cause: string };

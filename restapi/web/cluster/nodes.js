@@ -77,11 +77,19 @@ function NodeTable({ cluster, runner }) {
 }
 
 /** @param {{ cluster: Cluster }} props */
-function BrokenLinks({ cluster }) {
+function NodeProblems({ cluster }) {
   return [
     ...(cluster.unreachable_nodes ?? []).map(
       ({ from, to, url, error }) => html`
         <${Notice} tone="bad" class="broken-link"><strong>${from} can't reach ${to}</strong> at ${url}: ${error}<//>
+      `,
+    ),
+    ...(cluster.users_differ ?? []).map(
+      (id) => html`
+        <${Notice} tone="bad" class="users-differ">
+          <strong>${id} has other users or roles than ${cluster.node}.</strong> Give all nodes the same users file,
+          role settings and release.
+        <//>
       `,
     ),
     ...cluster.unreachable.map(
@@ -110,7 +118,7 @@ export function NodesView() {
   const moves = cluster.moves.filter(({ reason }) => reason !== "it is new").slice(0, shownMoves);
   return html`
     <${ViewHeader} title="Nodes" subtitle="${plural(cluster.nodes.length, "node")} in the group ${cluster.group}" />
-    <${BrokenLinks} cluster=${cluster} />
+    <${NodeProblems} cluster=${cluster} />
     <${ActionResult} runner=${runner} />
     <${Panel}><${NodeTable} cluster=${cluster} runner=${runner} /><//>
     <${Panel} title="Last moves" class="moves">
