@@ -138,6 +138,28 @@ func (p *Pattern) findGroups(s string) ([]int, error) {
 	if m == nil {
 		return nil, nil
 	}
+	return p.groupsOf(m, s), nil
+}
+
+// findAllGroups is findGroups for every match.
+func (p *Pattern) findAllGroups(s string) (all [][]int, _ error) {
+	if first, err := p.findGroups(s); first == nil {
+		return nil, err
+	}
+	if p.find.std != nil {
+		return p.find.std.FindAllStringSubmatchIndex(s, -1), nil
+	}
+	m, err := p.find.back.FindStringMatch(s)
+	for ; m != nil; m, err = p.find.back.FindNextMatch(m) {
+		all = append(all, p.groupsOf(m, s))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("matching %q: %w", p.text, ErrTimeout)
+	}
+	return all, nil
+}
+
+func (p *Pattern) groupsOf(m *regexp2.Match, s string) []int {
 	// regexp2 counts runes.
 	offsets := make([]int, 0, len(s)+1)
 	for i := range s {
@@ -153,7 +175,7 @@ func (p *Pattern) findGroups(s string) ([]int, error) {
 		}
 		out = append(out, offsets[g.Index], offsets[g.Index+g.Length])
 	}
-	return out, nil
+	return out
 }
 
 // Linear reports whether the whole-text match runs on Go's linear-time engine.

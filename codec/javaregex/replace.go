@@ -27,6 +27,23 @@ func (p *Pattern) ReplaceFirst(s, replacement string) (string, error) {
 	return s[:groups[0]] + expanded + s[groups[1]:], nil
 }
 
+// ReplaceAll is [Pattern.ReplaceFirst] for every match. Unlike Java, it may skip an empty match that directly follows
+// another match.
+func (p *Pattern) ReplaceAll(s, replacement string) (string, error) {
+	matches, err := p.findAllGroups(s)
+	var b strings.Builder
+	end := 0
+	for _, groups := range matches {
+		expanded, err := p.expand(s, groups, replacement)
+		if err != nil {
+			return "", err
+		}
+		b.WriteString(s[end:groups[0]] + expanded)
+		end = groups[1]
+	}
+	return b.String() + s[end:], err
+}
+
 // Route replaces as RegexRouter does: only where the whole text matches, and then
 // the first match that a fresh search finds. matched says whether it was so.
 func (p *Pattern) Route(s, replacement string) (out string, matched bool, err error) {
