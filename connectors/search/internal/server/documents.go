@@ -43,12 +43,21 @@ type Address struct {
 type Document struct {
 	Found  *bool           `json:"found"` // nil if the lookup has failed
 	Source json.RawMessage `json:"_source"`
+	Error  Problem         `json:"error"`
 }
 
 // Documents returns the current document of each address.
 func (c *Client) Documents(ctx context.Context, addresses []Address) ([]Document, error) {
+	return c.documents(ctx, addresses, true)
+}
+
+func (c *Client) documents(ctx context.Context, addresses []Address, sources bool) ([]Document, error) {
+	u := path("_mget")
+	if !sources {
+		u.RawQuery = "_source=false"
+	}
 	var response struct{ Docs []Document }
-	err := c.inspect(ctx, http.MethodPost, path("_mget"), map[string]any{"docs": addresses}, &response)
+	err := c.inspect(ctx, http.MethodPost, u, map[string]any{"docs": addresses}, &response)
 	if err == nil && len(response.Docs) != len(addresses) {
 		err = errUnsupported
 	}

@@ -38,9 +38,15 @@ type action struct {
 
 // parse returns the item's action, and its document, which is empty for a delete.
 func (c conflict) parse() (a action, source []byte) {
-	line, source, _ := bytes.Cut(c.item.Body, []byte("\n"))
+	a, source = parseLines(c.item.Body)
+	a.Index = cmp.Or(c.refusal.Index, a.Index) // a data stream has no lookup by id
+	return a, source
+}
+
+// parseLines splits the encoder's output for one record.
+func parseLines(lines []byte) (a action, source []byte) {
+	line, source, _ := bytes.Cut(lines, []byte("\n"))
 	_ = json.Unmarshal(line[bytes.IndexByte(line, ':')+1:len(line)-1], &a) // the encoder has written it
-	a.Index = cmp.Or(c.refusal.Index, a.Index)                             // a data stream has no lookup by id
 	return a, source
 }
 
@@ -171,14 +177,15 @@ func equalsDocument(source []byte, stored server.Document) bool {
 	case len(source) == 0:
 		return !*stored.Found
 	}
-	decode := func(text []byte) (value any) {
-		decoder := json.NewDecoder(bytes.NewReader(text))
-		decoder.UseNumber()
-		_ = decoder.Decode(&value) // a missing source stays nil
-		return value
-	}
 	return bytes.Equal(source[:len(source)-1], stored.Source) ||
-		reflect.DeepEqual(decode(source), decode(stored.Source))
+		reflect.DeepEqual(decodeSource(source), decodeSource(stored.Source))
+}
+
+func decodeSource(text []byte) (value any) {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	_ = decoder.Decode(&value) // a missing source stays nil
+	return value
 }
 
 // rewrite writes records over documents of the same offset that differ or cannot be read. That is right for a recreated
