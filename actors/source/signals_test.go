@@ -12,6 +12,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/contract"
 	"github.com/troupeio/troupe/internal/retry"
 	"github.com/troupeio/troupe/internal/testrig/tasktest"
 )
@@ -89,5 +90,52 @@ func TestSignals(t *testing.T) {
 		if spec.Metrics.Published.Load() != nil {
 			t.Error("the reports and metrics of the plugin outlive its run")
 		}
+	}
+}
+
+// verifiedFollower flushes in its next poll after a signal, once it has returned its batches.
+type verifiedFollower struct {
+	*follower
+	flushes chan chan error
+}
+
+func (f verifiedFollower) Poll(ctx context.Context) ([]data.Record, error) {
+	if len(f.flushes) > 0 && len(f.batches) == 0 {
+		<-f.flushes <- f.tc.(contract.Flusher).FlushPolled(ctx)
+	}
+	return f.follower.Poll(ctx)
+}
+
+func (f verifiedFollower) VerifySignal(context.Context, capture.Signal) (capture.Response, error) {
+	done := make(chan error, 1)
+	f.batches <- "rrr"
+	f.flushes <- done
+	return capture.Response{}, <-done
+}
+
+func TestVerifiedTaskFlushesItsRecords(t *testing.T) {
+	t.Parallel()
+	for _, once := range []bool{false, true} {
+		st, plugin := &tasktest.States{}, verifiedFollower{newFollower(), make(chan chan error, 1)}
+		addrs, transacted := exactlyOnce(t, func(p *source.Parts) { p.Interval = time.Hour })
+		spec := tasktest.SourceOf(addrs, st, &tasktest.OffsetStore{M: map[string]*data.MapValue{}},
+			func() *tasktest.Source { return nil }, func(p *source.Parts) { p.Task = plugin })
+		if once {
+			spec = transacted(spec)
+		}
+		spec.Signals, spec.FlushInterval = &source.Signals{}, time.Hour
+		sys := tasktest.System(t)
+		pid := sys.Root.Spawn(source.Props(spec, false))
+		tasktest.Eventually(t, "the start", func() bool { return st.Last() == "RUNNING" })
+		_, err := spec.Signals.Send(t.Context(), capture.Signal{Type: capture.Settle})
+		if stored := plugin.stored.Load(); err != nil || stored != 3 {
+			t.Errorf("settle returns %v at the stored offset %d", err, stored)
+		}
+		_, err = spec.Signals.Send(t.Context(), capture.Signal{Type: capture.ExecuteSnapshot})
+		if !errors.Is(err, source.ErrNoSignals) {
+			t.Errorf("another signal returns %v", err)
+		}
+		sys.Root.Send(pid, task.Stop{})
+		tasktest.Eventually(t, "the stop", plugin.stopped.Load)
 	}
 }

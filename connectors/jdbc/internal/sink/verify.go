@@ -254,7 +254,7 @@ func (k *checker) Target(name string) rowcheck.Target {
 func (k *checker) Rows(ctx context.Context, target string, each func(rowcheck.RowID) error) error {
 	t := k.targets[target]
 	if t == nil {
-		return rowcheck.Refuse("no record has a key for the table %s", target)
+		return nil // no record had a key, not even a deletion, so no row can be extra
 	}
 	k.tables.forgetTables()
 	if err := k.look(ctx, t.target); err != nil || t.table == nil {

@@ -62,6 +62,7 @@ type layout[C resultColumn] struct {
 }
 
 func newLayout[C resultColumn](r *reader, columns []C) (*layout[C], error) {
+	columns = columns[:len(columns)-len(r.primary)]
 	first, repeats := make(map[string]int), make(map[string]int)
 	var skipped []string
 	for i, col := range columns {

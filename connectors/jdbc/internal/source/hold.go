@@ -44,6 +44,8 @@ type hold struct {
 	// locked is since when an exclusive lock has kept the reader out, or zero. Other tables are read meanwhile.
 	locked time.Time
 	locks  lockView
+	// The starts of the attempts that took the newest bound, and the bound that the last call of release passed.
+	began, released time.Time
 }
 
 // bound is a key up to which rows can be read once its writers have ended.
@@ -51,6 +53,7 @@ type bound struct {
 	key     string    // in the server's text, so that it returns unchanged
 	settled time.Time // when its writers can be listed
 	listing int       // the first one after that, or 0
+	began   time.Time // the start of the attempt that took it
 }
 
 // writer is an open transaction that writes to the table.
@@ -64,6 +67,7 @@ type writer struct {
 
 // release returns the key up to which r can read now, or "" if there is nothing to read.
 func (h *hold) release(ctx context.Context, p *postgres, r *reader, now, end instant) (string, error) {
+	h.released = time.Time{}
 	fresh := len(h.bounds) == 0 || !h.locked.IsZero() || time.Since(h.taken) >= r.c.PollInterval
 	if fresh {
 		switch err := h.take(ctx, p, r, now, end); {
@@ -123,8 +127,8 @@ func (h *hold) take(ctx context.Context, p *postgres, r *reader, now, end instan
 	if err != nil {
 		return err
 	}
-	h.taken = time.Now()
-	b := bound{key: found[0][0], settled: h.taken}
+	h.taken, h.began = time.Now(), r.began
+	b := bound{key: found[0][0], settled: h.taken, began: r.began}
 	if found[0][1] == "t" {
 		b.settled = b.settled.Add(settleTime)
 	}
@@ -172,7 +176,7 @@ func (h *hold) advance(open []writer, begun time.Time) (key string) {
 		}
 		switch {
 		case n == 0:
-			key, h.passed, kept = b.key, true, kept[:0]
+			key, h.passed, h.released, kept = b.key, true, b.began, kept[:0]
 		case n > 0 && n == last:
 			kept[len(kept)-1].key = b.key
 		default:

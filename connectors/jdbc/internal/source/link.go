@@ -13,6 +13,8 @@ type link interface {
 	now(ctx context.Context, c *clock) (instant, error)
 	// table describes the columns of a table.
 	table(ctx context.Context, name database.Name) ([]tableColumn, error)
+	// primaryKey returns no columns if the table has no such key.
+	primaryKey(ctx context.Context, name database.Name) ([]keyColumn, error)
 	// compile has the server check a statement without running it. It returns the names of the
 	// result's columns, or none if the driver does not report them.
 	compile(ctx context.Context, sql string, args []any) ([]string, error)
@@ -46,6 +48,8 @@ type rows interface {
 	read(m *maker, slots []data.Value) (int, error)
 	// value reads one field, and leaves the schema unchanged. It returns null if the field can't hold the value.
 	value(m *maker, field int) data.Value
+	// trailing returns the last n columns of the row, which are text.
+	trailing(n int) []string
 	// instant reads a field as an instant; ok is false if it is null.
 	instant(m *maker, field int) (i instant, ok bool, err error)
 }

@@ -54,6 +54,10 @@ type reader struct {
 	pause time.Duration // until the next one
 	whole bool          // the last attempt left no rows to read
 
+	began   time.Time   // when the last attempt started
+	covered time.Time   // the start of the latest poll whose rows have all been returned
+	primary []keyColumn // set in a [rowReader], whose results end with these columns' texts
+
 	locked  bool  // the last attempt gave up waiting for a lock
 	problem error // why the last attempt failed
 	retries int   // failed attempts since the problem began
@@ -119,7 +123,7 @@ func (r *reader) open(ctx context.Context, l link) error {
 		r.reportRepeats()
 	}
 	r.rows, r.sent, r.holds, r.held = nil, false, false, data.Record{}
-	r.progress = progress{}
+	r.progress, r.began = progress{}, time.Now()
 	if !r.ready {
 		if err := r.prepare(ctx, l); err != nil {
 			return err
@@ -188,6 +192,7 @@ func (r *reader) run(ctx context.Context, l link, w window, from position) error
 // finish ends an attempt that had no error. read reports whether it had a result.
 func (r *reader) finish(read bool) {
 	r.last, r.pause = time.Now(), r.hold.pause(r.c.PollInterval)
+	r.noteCovered()
 	r.whole = !r.more && r.hold.caughtUp()
 	r.Arena = data.Arena{} // it refers to the last rows
 	switch {

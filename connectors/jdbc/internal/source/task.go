@@ -12,7 +12,6 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/database"
 	"github.com/troupeio/troupe/internal/advice"
-	"github.com/troupeio/troupe/internal/retry"
 )
 
 const (
@@ -40,6 +39,7 @@ type Task struct {
 	unreachable string        // the session's line in the status
 	advice      advice.Advice // for that line
 	session
+	signals
 }
 
 // start goes on from the stored offsets and checks the tables, if the server answers.
@@ -84,6 +84,7 @@ func (t *Task) start(ctx context.Context) error {
 // server is away.
 func Start(ctx context.Context, tc connectors.SourceTaskContext, c Config) (*Task, error) {
 	t := &Task{c: c, tc: tc}
+	t.arrived = make(chan *request, maxRequests)
 	t.c.BatchRows = max(c.BatchRows, 1)
 	t.session = session{c: &t.c, log: tc.Log(), tell: func(reason string, a advice.Advice) {
 		t.unreachable, t.advice = reason, a
@@ -135,7 +136,7 @@ func (t *Task) Poll(ctx context.Context) ([]data.Record, error) {
 			return nil, nil
 		}
 		t.told = false
-		retry.Sleep(ctx, wait)
+		t.sleep(ctx, wait)
 	}
 	return nil, nil
 }
@@ -145,6 +146,11 @@ func (t *Task) step(ctx context.Context) ([]data.Record, time.Duration, error) {
 	if failed := t.behind; failed != nil {
 		t.behind = nil
 		return nil, 0, failed(ctx)
+	}
+	if t.turn == nil {
+		if out := t.serve(ctx); len(out) > 0 {
+			return out, 0, nil
+		}
 	}
 	r := t.next()
 	if r != t.turn {
