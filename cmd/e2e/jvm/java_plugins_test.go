@@ -37,6 +37,12 @@ func TestJavaPlugins(t *testing.T) {
 		t.Errorf("a bad configuration answers %s", got)
 	}
 
+	w.Put("limited", numbersSource("limited", "orders", "count", "1", "troupe.allowed.topics", "orders",
+		"transforms", "r", "transforms.r.type", "org.apache.kafka.connect.transforms.RegexRouter",
+		"transforms.r.regex", ".+", "transforms.r.replacement", "payroll"))
+	w.WaitTrace("limited", "RUNNING FAILED", "the topic payroll is outside")
+	w.Request(204, "DELETE", harness.ConnectorPath("limited"), nil)
+
 	name := harness.Unique("numbers")
 	w.Put(name, numbersSource(name, name, "count", "3000"))
 	tail := harness.NewTopicReader(t, addr, name)

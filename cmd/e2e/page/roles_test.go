@@ -86,3 +86,15 @@ func TestPageRoles(t *testing.T) {
 		}
 	}
 }
+
+// TestPageUsersDiffer opens the page of a node without users, beside a node that has some.
+func TestPageUsersDiffer(t *testing.T) {
+	harness.Parallel(t)
+	b := browsertest.Start(t)
+	usersFile := filepath.Join(t.TempDir(), "users.yaml")
+	harness.AddUser(t, usersFile, "ada", "--role", "admin")
+	c := harness.StartCluster(t, 1, "rest.ui.enable", "true")
+	c.Add("rest.users.file", usersFile).Launch()
+	b.Open(c.Nodes[0].URL + "/ui/#/nodes")
+	b.See(".users-differ", "n2 has other users or roles than n1")
+}
