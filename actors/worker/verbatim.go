@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupeio/troupe/actors/kafkaclient"
+	"github.com/troupeio/troupe/actors/stats"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
@@ -59,6 +60,7 @@ type restoreTarget struct {
 	creator topicCreator
 	guard   topicGuard
 	losses  *finding.Recorder
+	metrics *stats.Metrics
 	task    contract.Restorer
 	client  *kgo.Client // the task's producer
 	topics  map[string]*targetTopic
@@ -74,7 +76,8 @@ func (b *builder) newRestoreTarget(config map[string]string, task contract.Resto
 	groups, _ := parseTopicGroups(b.w.TopicCreation, config) // newTopicCreator has returned the error
 	groups = append(groups, topicGroup{replicas: -1, replicasSetting: "topic.creation.default.replication.factor"})
 	return &restoreTarget{creator: topicCreator{w: b.w, id: b.id, config: config, groups: groups, log: b.common.Log},
-		guard: b.guard(), losses: b.common.Losses, task: task, client: client, topics: make(map[string]*targetTopic)}
+		guard: b.guard(), losses: b.common.Losses, metrics: b.info.Metrics, task: task, client: client,
+		topics: make(map[string]*targetTopic)}
 }
 
 // Admit implements source.Destination.
@@ -172,14 +175,20 @@ func (t *restoreTarget) countPartitions(ctx context.Context, topic string) (n in
 	return n, nil
 }
 
-// configs returns a topic's settings, or none if the broker withholds them.
+// configs returns a topic's settings, or none and a risk if the broker withholds them.
 func (t *restoreTarget) configs(ctx context.Context, topic string) (map[string]string, error) {
 	described, err := kadm.NewClient(t.client).DescribeTopicConfigs(ctx, topic)
+	var risks []connectors.Finding
 	if _, denied := errors.AsType[*kadm.AuthError](err); denied {
-		t.creator.log.Warn("The restore may not read its topic's settings, so it cannot check "+timestampTypeConfig+
-			" and "+retentionConfig, "topic", topic)
+		risks = append(risks, connectors.Finding{Code: finding.RestoreUnchecked, Subject: topic,
+			Message: fmt.Sprintf("The restore may not read the settings of the topic %s, whose %s could replace the "+
+				"timestamps, and whose %s could delete the records.", topic, timestampTypeConfig, retentionConfig),
+			Cure: advice.Restart("Allow DescribeConfigs on the topic, then restart the task.")})
 	} else if err != nil {
 		return nil, kafkaclient.RequestError("describing the settings of topic "+topic, err)
+	}
+	if published := t.metrics.Published.Load(); published != nil {
+		published.Risks.Set(t.creator.log, finding.RestoreUnchecked+" "+topic, risks)
 	}
 	configs := make(map[string]string)
 	for _, resource := range described {
