@@ -123,20 +123,6 @@ func (a address) jdbcURL() string {
 		strings.Join(pairs, "&"), "?")
 }
 
-// asksForTLSWithoutMode reports whether only the older parameters of MySQL's drivers request TLS. A capture's default
-// sslMode would override them, and allow a plain connection.
-func (a address) asksForTLSWithoutMode() (asks bool) {
-	for name, value := range a.parameters {
-		switch strings.ToLower(name) {
-		case "sslmode", "ssl-mode":
-			return false
-		case "ssl", "usessl", "requiressl", "verifyservercertificate":
-			asks = asks || !strings.EqualFold(value, "false")
-		}
-	}
-	return asks
-}
-
 // place identifies the database, whatever the login and the parameters are.
 func (a address) place() string {
 	return strings.ReplaceAll(strings.Join(a.hosts, ","), "localhost:", "127.0.0.1:") + "/" + a.database

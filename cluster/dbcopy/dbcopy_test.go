@@ -52,7 +52,7 @@ func FuzzAddress(f *testing.F) {
 func TestRequests(t *testing.T) {
 	for _, c := range []struct{ name, source, want string }{
 		{"a", "mysql://db/shop?useSSL=true&sslMode=REQUIRED", "<nil>"},
-		{"a", "mysql://db/shop?useSSL=true", "sslMode"},
+		{"a", "mysql://db/shop?useSSL=true", "<nil>"},
 		{"a", "mariadb://other@127.0.0.1:3306/reports", "the same database"},
 		{"a", "sqlite:shop.db", "no log"},
 		{"a.b", "mysql://db/shop", "The name"},

@@ -117,8 +117,6 @@ func (p *planning) parse() (err error) {
 	switch {
 	case p.from.kind == sqlite:
 		return invalid("The source must be PostgreSQL, MySQL or MariaDB: SQLite has no log of changes")
-	case p.from.kind != postgres && p.from.asksForTLSWithoutMode():
-		return invalid("The source's URL must request TLS with sslMode, such as sslMode=VERIFY_IDENTITY")
 	case p.from.place() == p.to.place():
 		return invalid("The source and the target are the same database")
 	}

@@ -137,7 +137,25 @@ func TestTLS(t *testing.T) {
 		contains(t, r.validate("database.ssl.truststore", trusting("other.p12", testpki.NewAuthority(t, "other"))),
 			"is not trusted")
 		contains(t, r.validate("database.ssl.keystore", "", "database.ssl.keystore.password", ""), "refuses the login")
+		delete(r.config, "database.ssl.mode")
+		if got := r.validate("driver.useSSL", "true"); got != "" {
+			t.Errorf("with driver.useSSL: %s", got)
+		}
 	})
+}
+
+func TestOlderParametersRequireTLS(t *testing.T) {
+	t.Parallel()
+	r := sharedRig(t, dbtest.KindMariaDB) // it has no certificate
+	for _, r.plugin = range mysqlcdc.Plugins()[:2] {
+		for _, name := range []string{"driver.useSSL", "database.requireSSL", "driver.ssl",
+			"driver.verifyServerCertificate"} {
+			contains(t, r.validate(name, "true"), "TLS")
+			if got := r.validate(name, "false"); got != "" {
+				t.Errorf("%s=false: %s", name, got)
+			}
+		}
+	}
 }
 
 func TestSameServerID(t *testing.T) {

@@ -63,6 +63,28 @@ func driverParameters(d *cdc.Dialect, config map[string]string) []database.Param
 	return database.Prefixed(config, own, "database.", "driver.")
 }
 
+// tlsMode returns database.ssl.mode as parameters. Its default yields to a driver's older parameters that request TLS,
+// and those never fall back to a plain connection.
+func tlsMode(s *cdc.Settings) (implied []database.Parameter) {
+	const setting = "database.ssl.mode"
+	for _, p := range driverParameters(s.Dialect, s.Raw) {
+		off := []string{"false", "no", "off", "0", "disable", "disabled"}
+		if slices.Contains(off, strings.ToLower(strings.TrimSpace(p.Value))) {
+			continue
+		}
+		switch strings.ToLower(p.Name) {
+		case "verifyservercertificate":
+			implied = append(implied, database.Parameter{Name: "useSSL", Value: "true", Setting: p.Setting})
+		case "ssl", "usessl", "requiressl":
+			implied = append(implied, database.Parameter{Name: "requireSSL", Value: "true", Setting: p.Setting})
+		}
+	}
+	if implied != nil && strings.TrimSpace(s.Raw[setting]) == "" {
+		return implied
+	}
+	return []database.Parameter{{Name: "sslMode", Value: s.Values.String(setting), Setting: setting}}
+}
+
 func endpointOf(s *cdc.Settings) (*database.Server, error) {
 	v := s.Values
 	var parameters []database.Parameter
@@ -72,7 +94,7 @@ func endpointOf(s *cdc.Settings) (*database.Server, error) {
 		}
 	}
 	add("connectTimeout", "connect.timeout.ms", strconv.Itoa(v.Int("connect.timeout.ms")))
-	add("sslMode", "database.ssl.mode", v.String("database.ssl.mode"))
+	parameters = append(parameters, tlsMode(s)...)
 	for _, store := range []string{"keystore", "truststore"} {
 		setting := "database.ssl." + store
 		add(store, setting, v.String(setting))
