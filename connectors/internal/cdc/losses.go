@@ -188,6 +188,13 @@ func (t *Table) ValueLost(column int, what string, cure advice.Cure) {
 	})
 }
 
+// ValueInexact reports a risk about a column until the task stops. Its arguments are as for [Table.ValueLost].
+func (t *Table) ValueInexact(column int, what string, cure advice.Cure) {
+	name := t.qualified(&t.Columns[column])
+	t.settings.SetRisks(finding.ColumnInexact+" "+name, connectors.Finding{Code: finding.ColumnInexact, Subject: name,
+		Message: "Column " + name + " " + what + ".", Cure: cure})
+}
+
 func (t *Table) describeLoss(column, what string, cure advice.Cure) (string, advice.Cure) {
 	cure.Text, cure.Tables = cure.Text+" Then take a snapshot of the table.", []string{t.name}
 	return "Column " + column + " " + what + ".", cure

@@ -103,14 +103,15 @@ type jsonWriter struct {
 	// could otherwise expand a small document without bound.
 	budget int64
 	old    bool // see Rows.OldJSON
+	typed  bool // see [column.TypedJSON]
 }
 
-func appendJSON(dst, document []byte, old bool) ([]byte, error) {
-	w := jsonWriter{dst, int64(len(document)), old}
+func appendJSON(dst, document []byte, old bool) (_ []byte, typed bool, _ error) {
+	w := jsonWriter{out: dst, budget: int64(len(document)), old: old}
 	if !w.value(jsonRoot(document), 0) {
-		return dst, errJSON
+		return dst, false, errJSON
 	}
-	return w.out, nil
+	return w.out, w.typed, nil
 }
 
 func (w *jsonWriter) spend(n uint64) bool {
@@ -216,6 +217,7 @@ func (w *jsonWriter) text(s []byte) bool {
 
 // opaque writes a value of an SQL type that JSON lacks.
 func (w *jsonWriter) opaque(columnType byte, data []byte) bool {
+	w.typed = w.typed || columnType != mysql.MYSQL_TYPE_NEWDECIMAL
 	if columnType == mysql.MYSQL_TYPE_VAR_STRING && !w.old {
 		return w.text(data)
 	}

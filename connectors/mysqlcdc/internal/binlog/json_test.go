@@ -29,7 +29,7 @@ func TestJSON(t *testing.T) {
 		double(1e30):     "1e30",
 		double(-1.5e-16): "-1.5e-16",
 	} {
-		if got, err := appendJSON(nil, []byte(document), false); string(got) != want || err != nil {
+		if got, _, err := appendJSON(nil, []byte(document), false); string(got) != want || err != nil {
 			t.Errorf("%q: got %s and %v, want %s", document, got, err, want)
 		}
 	}
@@ -41,7 +41,7 @@ func TestJSONThatSharesValuesIsRefused(t *testing.T) {
 	for range 60 {
 		value = append(append(le.AppendUint16([]byte{2, 0}, uint16(10+len(value))), 2, 10, 0, 2, 10, 0), value...)
 	}
-	if got, err := appendJSON(nil, append([]byte{jsonSmallArray}, value...), false); err == nil {
+	if got, _, err := appendJSON(nil, append([]byte{jsonSmallArray}, value...), false); err == nil {
 		t.Errorf("got %d bytes, want an error", len(got))
 	}
 }
@@ -56,7 +56,7 @@ func TestJSONChanges(t *testing.T) {
 		"\x02\x07$.bb[2]":                          "",
 		"\x02\x03$[*":                              "",
 	} {
-		got, err := appendChangedJSON(nil, []byte(sampleJSON), []byte(changes))
+		got, _, err := appendChangedJSON(nil, []byte(sampleJSON), []byte(changes))
 		if string(got) != want || (err != nil) != (want == "") {
 			t.Errorf("%q: got %s and %v, want %s", changes, got, err, want)
 		}
@@ -67,7 +67,7 @@ func FuzzJSON(f *testing.F) {
 	f.Add([]byte(sampleJSON), []byte("\x01\x0c$.\"bb\"[last]\x02\x04\x00"))
 	f.Add([]byte("\x0f\xf6\x04\x04\x02\x7e\xfd"), []byte{})
 	f.Fuzz(func(t *testing.T, document, changes []byte) {
-		got, err := appendChangedJSON(nil, document, changes)
+		got, _, err := appendChangedJSON(nil, document, changes)
 		if err == nil && (!json.Valid(got) || len(got) > 400*(3+len(document)+len(changes))) {
 			t.Errorf("got %.300s, of %d bytes", got, len(got))
 		}

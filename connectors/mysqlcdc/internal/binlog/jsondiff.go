@@ -26,7 +26,7 @@ type jsonNode struct {
 }
 
 // appendChangedJSON appends the text of a binary document after the changes of a partial update.
-func appendChangedJSON(dst, document, changes []byte) ([]byte, error) {
+func appendChangedJSON(dst, document, changes []byte) (_ []byte, typed bool, _ error) {
 	root := &jsonNode{raw: jsonRoot(document)}
 	w := jsonWriter{out: dst, budget: int64(len(document) + len(changes))}
 	for c := (cursor{b: changes}); len(c.b) > 0; {
@@ -36,17 +36,17 @@ func appendChangedJSON(dst, document, changes []byte) ([]byte, error) {
 			value = jsonRoot(c.take(c.packed()))
 		}
 		if c.short || operation > jsonRemove {
-			return dst, errJSON
+			return dst, false, errJSON
 		}
 		legs, ok := parseJSONPath(path)
 		if !ok || !w.change(root, legs, operation, value) {
-			return dst, fmt.Errorf("the partial JSON update of the path %.100q does not fit the old value", path)
+			return dst, false, fmt.Errorf("the partial JSON update of the path %.100q does not fit the old value", path)
 		}
 	}
 	if !w.node(root, 0) {
-		return dst, errJSON
+		return dst, false, errJSON
 	}
-	return w.out, nil
+	return w.out, w.typed, nil
 }
 
 // jsonLeg is one step of a path: a member, or an element that is counted from the start or the end.

@@ -189,16 +189,19 @@ func (r *Rows) decimal(cell *column.Cell, l layout) error {
 }
 
 func (r *Rows) json(cell *column.Cell, i int, value []byte, isChanges bool) (err error) {
-	start := len(r.text)
+	start, typed := len(r.text), false
 	if isChanges {
-		r.text, err = appendChangedJSON(r.text, r.documents[i], value)
+		r.text, typed, err = appendChangedJSON(r.text, r.documents[i], value)
 	} else {
-		r.text, err = appendJSON(r.text, value, r.OldJSON)
+		r.text, typed, err = appendJSON(r.text, value, r.OldJSON)
 		r.documents[i] = value
 	}
 	if err != nil {
 		return malformed("column %d of %s.%s: %v", i+1, r.table.Database, r.table.Table, err)
 	}
 	*cell = column.Cell{Kind: column.JSON, Bytes: r.text[start:]}
+	if typed {
+		cell.Int = column.TypedJSON
+	}
 	return nil
 }

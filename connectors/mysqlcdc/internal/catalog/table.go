@@ -51,12 +51,18 @@ func (t *Table) Row(a *cdc.Arena, cells []column.Cell) ([]data.Value, error) {
 
 var cureZeroDate = advice.Outside("Replace the zero dates in the database, or list the column in column.exclude.list.")
 
+var cureTypedJSON = advice.Outside("If readers depend on JSON_TYPE, store strings in the source too, for example " +
+	"with SET column = CAST(column AS CHAR). Then restart the task.")
+
 var cureDeclaredType = advice.Set("Set "+column.TypesSetting+"=stored, which changes the field's schema.",
 	column.TypesSetting, "stored")
 
 func (t *Table) reportLoss(column int) {
 	switch {
 	case t.Core == nil: // the table is being built, and the value is the column's default
+	case t.Def.Columns[column].Type == ddl.JSON:
+		t.Core.ValueInexact(column, "has dates, times or binary values inside JSON, which become strings with the "+
+			"same text", cureTypedJSON)
 	case t.Def.Columns[column].Narrowed():
 		t.Core.ValueLost(column, "has values that the field of its declared type "+t.Def.Columns[column].TypeName+
 			" cannot hold", cureDeclaredType)

@@ -30,6 +30,10 @@ const (
 	Instant
 )
 
+// TypedJSON marks a document with dates, times or binary values, which its text shows as strings. It is the Int of a
+// JSON cell, and the first byte of a Text cell.
+const TypedJSON = ' '
+
 // Cell is a column's value in one row, decoded as far as is possible without the table's definition.
 type Cell struct {
 	Kind                             Kind

@@ -3,6 +3,7 @@ package column
 import (
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/data"
@@ -81,7 +82,8 @@ type Converter struct {
 }
 
 // New returns the converter of a table's column. It calls onLoss for each zero date that it replaces, and for each
-// value that the field of a declared type cannot hold. That includes the column's default.
+// value that the field of a declared type cannot hold. That includes the column's default. With exact values, it also
+// calls onLoss for the first [TypedJSON].
 func New(o *Options, table ddl.Name, c *ddl.Column, onLoss func()) *Converter {
 	var b *data.SchemaBuilder
 	var f convert
@@ -106,6 +108,9 @@ func New(o *Options, table ddl.Name, c *ddl.Column, onLoss func()) *Converter {
 		b, f = labelled("data.EnumSet", c), set(c.Labels)
 	case ddl.JSON:
 		b, f = cdc.Named(data.String, "data.Json"), document
+		if o.Exact {
+			f = exactDocument(sync.OnceFunc(onLoss))
+		}
 	case ddl.Geometry:
 		return o.geometry(c)
 	case ddl.Vector:

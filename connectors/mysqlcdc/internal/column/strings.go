@@ -47,6 +47,15 @@ func document(cell *Cell, a *cdc.Arena) (data.Value, error) {
 	return data.OfText(out), nil
 }
 
+func exactDocument(onTyped func()) convert {
+	return func(cell *Cell, a *cdc.Arena) (data.Value, error) {
+		if cell.Kind == JSON && cell.Int == TypedJSON || len(cell.Bytes) > 0 && cell.Bytes[0] == TypedJSON {
+			onTyped()
+		}
+		return document(cell, a)
+	}
+}
+
 // padded returns b with the trailing zeros that the binlog omits from a value of fixed size.
 func padded(b []byte, size int, a *cdc.Arena) []byte {
 	if len(b) >= size {

@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/cdc"
 	"github.com/troupeio/troupe/connectors/internal/cdc/snapshot"
+	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/column"
 	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/ddl"
 	"github.com/troupeio/troupe/internal/advice"
 )
@@ -85,7 +86,7 @@ func (s *scan) useOrder(ctx context.Context) error {
 	}
 	for i, column := range def.Columns {
 		if core.Needs(i) {
-			s.selected, s.list = append(s.selected, i), append(s.list, exactValue(column))
+			s.selected, s.list = append(s.selected, i), append(s.list, s.exactValue(column))
 		}
 	}
 	if err := s.describeKey(ctx); err != nil {
@@ -110,15 +111,26 @@ func printsRounded(c ddl.Column) bool {
 }
 
 // exactValue returns the expression whose text is the stored value of a column.
-func exactValue(c ddl.Column) string {
+func (s *scan) exactValue(c ddl.Column) string {
 	switch name := ddl.Quote(c.Name); {
 	case printsRounded(c):
 		return name + " * 1e0"
+	case c.Type == ddl.JSON && s.conn.db.run.Settings.Values.Bool(cdc.ExactSetting):
+		return markedJSON(name)
 	case c.Type == ddl.Year && c.Length == 2:
 		return "YEAR(" + name + ")"
 	default:
 		return name
 	}
+}
+
+// markedJSON returns the expression for a document's text with the mark [column.TypedJSON]. Such a document gains
+// strings when its text is parsed. The comparison spares most documents the search, but also fails for some doubles.
+// CONCAT returns NULL beyond max_allowed_packet.
+func markedJSON(name string) string {
+	return fmt.Sprintf("COALESCE(CONCAT(CASE WHEN NOT JSON_VALID(CONCAT(%[1]s)) THEN '%[2]c' "+
+		"WHEN %[1]s = CAST(CONCAT(%[1]s) AS JSON) OR JSON_SEARCH(%[1]s, 'all', '%%') <=> "+
+		"JSON_SEARCH(CONCAT(%[1]s), 'all', '%%') THEN '' ELSE '%[2]c' END, %[1]s), %[1]s)", name, column.TypedJSON)
 }
 
 // describeKey sets the keys and the signature, unless the order's columns cannot be read in ranges.
