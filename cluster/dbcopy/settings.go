@@ -192,7 +192,7 @@ func (p *planning) setConverters() {
 		if registry == "" {
 			registry, inherits = p.workerRegistry(side)
 		}
-		c := config{side: jsonConverter, side + ".schemas.enable": "true"}
+		c := config{side: jsonConverter, side + ".schemas.enable": "true", side + ".troupe.signed.zero": "true"}
 		if inherits {
 			c = nil
 		} else if registry != "" {

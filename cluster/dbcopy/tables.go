@@ -206,7 +206,7 @@ func (p *planning) checkTarget(ctx context.Context) error {
 		own := &p.plan.Tables[i]
 		progress, captured := p.captured[own.Name]
 		own.Target, own.Refill = t.Name, progress.Written > 0 && !t.HasRows
-		if t.HasRows && !captured && !p.request.AllowRows {
+		if (t.Foreign || t.HasRows && !captured) && !p.request.AllowRows {
 			p.problem(cluster.CopyTarget, "The table %s has rows. Allow them (--allow-rows), or remove them: %s",
 				t.Name, t.Empty)
 		}

@@ -130,5 +130,5 @@ func jsonDef() *configdef.Def {
 	}).Define(configdef.Key{Name: json.ReplaceNullSetting, Type: configdef.Boolean, Default: true, Importance: configdef.Low,
 		Doc:   "Whether to replace fields that have a default value and that are null to the default value. When set to true, the default value is used, otherwise null is used.",
 		Group: "Serialization", Order: 1, Width: configdef.WidthMedium, DisplayName: "Replace null with default",
-	})
+	}).TakePrefix("troupe.signed.zero") // not a key, so that the REST API lists the same keys as Kafka Connect
 }

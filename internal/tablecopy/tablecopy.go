@@ -52,5 +52,6 @@ type Plan struct {
 type TargetTable struct {
 	Name            string
 	Exists, HasRows bool
+	Foreign         bool   // its rows are known not to be from this copy of the source's table
 	Empty           string // the SQL that removes its rows
 }

@@ -8,10 +8,12 @@ import (
 	"math/big"
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
 )
 
@@ -39,7 +41,7 @@ func (d database) read(t *testing.T, table string) map[int64]sql.NullString {
 			"real": "v::float8::text", "timestamp with time zone": "v::timestamp::text",
 		}[typeOf("SET TIME ZONE 'UTC'", "'public'")], "CASE WHEN num_nulls(v) = 0 THEN concat(v) END")
 	case dbtest.KindMySQL, dbtest.KindMariaDB:
-		expression = cmp.Or(map[string]string{"bit": "BIN(v)", "float": "v + 0e0", "double": "v + 0e0"}[typeOf("SET time_zone = '+00:00'", "DATABASE()")], "CONCAT(v)")
+		expression = cmp.Or(map[string]string{"bit": "BIN(v)", "float": "v * 1e0", "double": "v * 1e0"}[typeOf("SET time_zone = '+00:00'", "DATABASE()")], "CONCAT(v)")
 	}
 	rows, err := conn.QueryContext(t.Context(), "SELECT id, "+expression+" FROM "+table)
 	must(t, err)
@@ -80,6 +82,19 @@ func (m Matrix) compare(t *testing.T, typ string, target dbtest.Kind, want, got 
 		case !arrived || g.Valid != w.Valid || g != w && !equivalent(typ, w.String, g.String, target == m.Kind):
 			t.Errorf("row %d: got %q (present: %t, not NULL: %t), want %q", id, g.String, arrived, g.Valid, w.String)
 		}
+	}
+}
+
+// checkSigns requires that -0 keeps its sign, or that the target cannot store it and the sink reports that.
+func checkSigns(t *testing.T, table string, target dbtest.Kind, want, got map[int64]sql.NullString,
+	losses []connectors.Finding) {
+	lost := false
+	for id, w := range want {
+		lost = lost || w.String == "-0" && got[id] != w
+	}
+	reported := slices.ContainsFunc(losses, func(f connectors.Finding) bool { return f.Subject == table+".v" })
+	if lost != reported || lost && target != sqlite && target != dbtest.KindMariaDB {
+		t.Errorf("a zero lost its sign: %t; a loss was reported: %t", lost, reported)
 	}
 }
 

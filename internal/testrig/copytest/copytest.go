@@ -17,7 +17,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/codec/json"
 	"github.com/troupeio/troupe/connectors"
-	"github.com/troupeio/troupe/connectors/file/faketask"
+	"github.com/troupeio/troupe/connectors/connectortest"
 	"github.com/troupeio/troupe/connectors/jdbc"
 	"github.com/troupeio/troupe/internal/contract"
 	"github.com/troupeio/troupe/internal/rowcheck"
@@ -62,12 +62,15 @@ func (m Matrix) Run(t *testing.T) {
 				if kind != m.Kind || format != "json" {
 					tier.Proof(t)
 				}
-				target, task, checker := m.startSink(t, kind)
+				tc := connectortest.NewContext(nil)
+				target, task, checker := m.startSink(t, kind, tc)
 				convert := roundTrip(t, format)
 				for i, c := range m.Types {
 					t.Run(c.SQL+map[bool]string{false: " key"}[c.NoKey], func(t *testing.T) {
 						refused := put(t, task, convert(t, records[table(i)]))
-						m.compare(t, c.SQL, kind, want[i], target.read(t, table(i)), refused)
+						got := target.read(t, table(i))
+						m.compare(t, c.SQL, kind, want[i], got, refused)
+						checkSigns(t, table(i), kind, want[i], got, tc.Losses())
 						verifier{reader, tables, checker, target, convert}.run(t, c, table(i), refused)
 					})
 				}
@@ -125,7 +128,8 @@ func (m Matrix) capture(t *testing.T) (map[string][]data.Record, *cdctest.Task) 
 	return tables, task
 }
 
-func (m Matrix) startSink(t *testing.T, kind dbtest.Kind) (database, connectors.SinkTask, rowcheck.Checker) {
+func (m Matrix) startSink(t *testing.T, kind dbtest.Kind, tc *connectortest.Context,
+) (database, connectors.SinkTask, rowcheck.Checker) {
 	config := map[string]string{"name": "copy", "topics.regex": ".*", "insert.mode": "upsert", "delete.enabled": "true",
 		"primary.key.mode": "record_key", "quote.identifiers": "true", "schema.evolution": "basic",
 		"collection.name.format": "${source.table}", "flush.max.retries": "0", tablecopy.TargetSetting: "true"}
@@ -146,7 +150,7 @@ func (m Matrix) startSink(t *testing.T, kind dbtest.Kind) (database, connectors.
 	default:
 		connect(dbtest.Database(t, kind))
 	}
-	plugins, tc := jdbc.Plugins(), faketask.New()
+	plugins := jdbc.Plugins()
 	plugin := plugins[slices.IndexFunc(plugins, func(p connectors.Plugin) bool {
 		return p.Class == "io.debezium.connector.jdbc.JdbcSinkConnector"
 	})]
@@ -191,7 +195,7 @@ func roundTrip(t *testing.T, format string) func(*testing.T, []data.Record) []da
 		t.Cleanup(registry.Close)
 		c, err = avro.New(map[string]string{"schema.registry.url": registry.URL}, false)
 	} else {
-		c, err = json.New(nil, false)
+		c, err = json.New(map[string]string{"troupe.signed.zero": "true"}, false)
 	}
 	must(t, err)
 	return func(t *testing.T, records []data.Record) (out []data.Record) {

@@ -54,11 +54,15 @@ func (plugin) Parse(s *database.Server, rest string, settings database.Settings)
 		}
 	}
 	s.Address = path
+	var c driver.Connector
 	if confine.Active() {
-		s.Config, err = newConfinedSQLite(*o, path, settings.Writes)
-		return err
+		c, err = newConfinedSQLite(*o, path, settings.Writes)
+	} else {
+		c, err = o.connector(path)
 	}
-	s.Config, err = o.connector(path)
+	if s.Config = c; o.mode == "rwc" && path != "" && path != ":memory:" {
+		s.Config = creating{c}
+	}
 	return err
 }
 

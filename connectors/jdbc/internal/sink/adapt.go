@@ -41,6 +41,9 @@ func (t *tables) adapt(tab *table, l *layout) (*layout, error) {
 		if col.schema == untyped && adapted.convert != nil {
 			t.watchLongNumbers(&adapted, tab.name, tc)
 		}
+		if l.definition != nil {
+			t.watchCopied(&adapted, l.definition, tab, tc)
+		}
 		t.watchRounding(&adapted, (t.c.AutoCreate || t.c.AutoEvolve) && col.schema != untyped, tab.name, tc)
 		out.columns[i], out.ordered[slices.Index(l.ordered, col)] = &adapted, &adapted
 	}

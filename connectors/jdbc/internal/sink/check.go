@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/database"
+	"github.com/troupeio/troupe/connectors/internal/database/sqlitedb"
 )
 
 // TableProblem is a reason why a task would fail on the records of a topic.
@@ -21,7 +22,7 @@ type TableProblem struct {
 // CheckTables connects, and looks up the table of each topic as a task does. topics are the names that the task
 // sees, after any transforms. An error means that the database could not be asked.
 func CheckTables(ctx context.Context, c Config, topics []string) ([]TableProblem, error) {
-	s, err := newSession(&c)
+	s, err := newTrialSession(&c)
 	if err != nil {
 		return nil, err
 	}
@@ -47,4 +48,12 @@ func CheckTables(ctx context.Context, c Config, topics []string) ([]TableProblem
 		}
 	}
 	return problems, nil
+}
+
+// newTrialSession is [newSession] for a check, which must not create an SQLite file.
+func newTrialSession(c *Config) (_ session, err error) {
+	if c.Server, err = sqlitedb.Trial(c.Server); err != nil {
+		return nil, err
+	}
+	return newSession(c)
 }

@@ -15,6 +15,7 @@ import (
 type copyDialect struct {
 	columns    func(*tablecopy.Definition, copytype.Server) []tablecopy.Column
 	collations string // a query for their names
+	caseless   string // a query that has a row if table names ignore case
 	// schemaExists is a query that lacks its last operand, the name. It is empty if schemas cannot be created.
 	schemaExists string
 	userTypes    bool // PostgreSQL's enums, domains and so on
@@ -31,6 +32,8 @@ type copier struct {
 	session session
 	server  copytype.Server
 	options string // follow CREATE TABLE
+
+	ignoresCase bool // in table names
 }
 
 func newCopier(ctx context.Context, c *Config, s session) (*copier, error) {
@@ -42,6 +45,11 @@ func newCopier(ctx context.Context, c *Config, s session) (*copier, error) {
 	k.server = copytype.Server{MariaDB: d.mariaDB, KeyBytes: d.keyBytes, Binary: d.collation}
 	if k.options = d.options; err == nil && k.collations != "" {
 		k.server.Collations, err = s.texts(ctx, k.collations)
+	}
+	if err == nil && k.caseless != "" {
+		var rows []string
+		rows, err = s.texts(ctx, k.caseless)
+		k.ignoresCase = len(rows) > 0
 	}
 	if err != nil {
 		return nil, &statementError{doing: "reading the server's settings", err: err}

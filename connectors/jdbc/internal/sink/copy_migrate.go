@@ -42,15 +42,25 @@ func (k *copier) createStateTable() string {
 
 func stateID(d *target) string { return fmt.Sprintf("'%x'", sha256.Sum256([]byte(d.quoted))) }
 
-// readState creates the state table if it is missing. No transaction may be open.
+// readRow returns a row of the state table, or "". It creates that table if it is missing. No transaction may be open.
+func (k *copier) readRow(ctx context.Context, id string) (string, error) {
+	rows, err := k.session.texts(ctx, "SELECT state FROM "+tablecopy.StateTable+" WHERE id = "+id)
+	if database.NoTable(err) {
+		if err = k.session.exec(ctx, k.createStateTable()); err != nil && !transient(err) {
+			err = k.session.exec(ctx, k.createStateTable()) // PostgreSQL fails one of two tasks that do so at once
+		}
+	}
+	if len(rows) == 0 || err != nil {
+		return "", err
+	}
+	return rows[0], nil
+}
+
 func (k *copier) readState(ctx context.Context, d *target) (s copyState, err error) {
 	s.Table = d.name.String()
-	rows, err := k.session.texts(ctx, "SELECT state FROM "+tablecopy.StateTable+" WHERE id = "+stateID(d))
-	if database.NoTable(err) {
-		return s, k.session.exec(ctx, k.createStateTable())
-	}
-	if len(rows) > 0 && err == nil {
-		err = json.Unmarshal([]byte(rows[0]), &s)
+	text, err := k.readRow(ctx, stateID(d))
+	if text != "" {
+		err = json.Unmarshal([]byte(text), &s)
 	}
 	return s, err
 }
@@ -58,7 +68,15 @@ func (k *copier) readState(ctx context.Context, d *target) (s copyState, err err
 // storeState returns the statement that stores a table's state.
 func (k *copier) storeState(d *target, s copyState) string {
 	text, _ := json.Marshal(s) // it has only strings
-	into := " INTO " + tablecopy.StateTable + " VALUES (" + stateID(d) + ", " + k.literal(string(text)) + ")"
+	return k.storeRow(stateID(d), string(text))
+}
+
+func (k *copier) intoState(id, text string) string {
+	return " INTO " + tablecopy.StateTable + " VALUES (" + id + ", " + k.literal(text) + ")"
+}
+
+func (k *copier) storeRow(id, text string) string {
+	into := k.intoState(id, text)
 	if k.c.dialect().upsert == byOnConflict {
 		return "INSERT" + into + " ON CONFLICT (id) DO UPDATE SET state = EXCLUDED.state"
 	}
@@ -127,7 +145,7 @@ func (k *copier) migration(d *target, def *tablecopy.Definition, s *copyState,
 		}
 		return []string{k.createTable(d, def)}, nil
 	}
-	old, columns := s.old(def), k.columns(def, k.server)
+	old, columns := s.old(def), k.wanted(d, def)
 	rekeyed := func(i int) bool {
 		c := columns[i]
 		return !k.takes(d, c) || !old && copytype.Rounds(k.find(d.table, c.Name).typ, c.Type, k.userTypes)
@@ -197,16 +215,21 @@ func (t *tables) follow(ctx context.Context, d *target, l *layout) (err error) {
 			"Add a primary key to the source's table, or exclude it.")
 		return nil
 	}
-	if t.copier == nil {
-		if t.copier, err = newCopier(ctx, t.c, t.session); err != nil {
-			return err
-		}
+	if err := t.openCopier(ctx); err != nil {
+		return err
 	}
 	for range 3 { // another task may be creating the same schema or type
 		if err = t.migrate(ctx, d, l); err == nil || !fromDatabase(err) || transient(err) {
 			break
 		}
 		d.table = nil
+	}
+	return err
+}
+
+func (t *tables) openCopier(ctx context.Context) (err error) {
+	if t.copier == nil {
+		t.copier, err = newCopier(ctx, t.c, t.session)
 	}
 	return err
 }
@@ -313,7 +336,7 @@ func (t *tables) surviving(d *target, l *layout) *layout {
 		return l
 	}
 	lost := map[string]bool{}
-	for _, c := range t.copier.columns(l.definition, t.copier.server) {
+	for _, c := range t.copier.wanted(d, l.definition) {
 		lost[c.Name] = !t.copier.takes(d, c)
 	}
 	isLost := func(c *column) bool { return lost[c.name] }

@@ -20,12 +20,17 @@ type copyPlanner struct {
 	tables  tables
 	seen    map[string]bool   // the schemas and types that were checked
 	sources map[string]string // the source's table for each table of the target
-	states  []string          // the statements that store the states of the new tables
+	states  []string          // the statements that store the claims, and the states of the new tables
+	claimed bool              // an earlier plan has stored its claims
 }
 
 // PlanCopy checks the target for the copies of tables. With create, it also creates the missing ones.
 func PlanCopy(ctx context.Context, c Config, sources []tablecopy.Table, create bool) (tablecopy.Plan, error) {
-	s, err := newSession(&c)
+	open := newTrialSession
+	if create {
+		open = newSession
+	}
+	s, err := open(&c)
 	if err != nil {
 		return tablecopy.Plan{}, err
 	}
@@ -38,12 +43,8 @@ func PlanCopy(ctx context.Context, c Config, sources []tablecopy.Table, create b
 	if p.copier, err = newCopier(ctx, &c, s); err != nil {
 		return p.Plan, err
 	}
-	state := &target{name: database.Name{Table: tablecopy.StateTable}, quoted: tablecopy.StateTable}
-	if _, err := p.inspect(ctx, state); err != nil {
+	if err := p.inspectState(ctx); err != nil {
 		return p.Plan, err
-	}
-	if state.table == nil {
-		p.DDL = append(p.DDL, p.createStateTable())
 	}
 	p.Tables = make([]tablecopy.TargetTable, len(sources))
 	for i := range sources {
@@ -52,9 +53,23 @@ func PlanCopy(ctx context.Context, c Config, sources []tablecopy.Table, create b
 		}
 	}
 	if create {
+		p.states = append(p.states, p.storeRow(p.claimID(tablecopy.StateTable), "planned"))
 		err = p.create(ctx)
 	}
 	return p.Plan, err
+}
+
+func (p *copyPlanner) inspectState(ctx context.Context) error {
+	state := &target{name: database.Name{Table: tablecopy.StateTable}, quoted: tablecopy.StateTable}
+	allowed, err := p.inspect(ctx, state)
+	if state.table == nil {
+		p.DDL = append(p.DDL, p.createStateTable())
+	} else if allowed && err == nil {
+		var planned string
+		planned, err = p.readRow(ctx, p.claimID(tablecopy.StateTable))
+		p.claimed = planned != ""
+	}
+	return err
 }
 
 func (p *copyPlanner) create(ctx context.Context) error {
@@ -126,6 +141,8 @@ func (p *copyPlanner) add(ctx context.Context, source *tablecopy.Table, out *tab
 		return nil
 	}
 	p.sources[identity] = from
+	claim := sourceTable{source.Schema, source.Name}.String()
+	p.states = append(p.states, p.storeRow(p.claimID(d.quoted), claim))
 	allowed, err := p.inspect(ctx, d)
 	if err != nil {
 		return err
@@ -134,8 +151,11 @@ func (p *copyPlanner) add(ctx context.Context, source *tablecopy.Table, out *tab
 	statements, problems := p.migration(d, def, &state)
 	p.report(problems...)
 	if out.Exists = d.table != nil; out.Exists && allowed {
-		rows, err := p.session.texts(ctx, "SELECT 1 FROM "+d.quoted+" LIMIT 1")
-		out.HasRows = len(rows) > 0
+		if out.HasRows, err = p.hasRows(ctx, d); out.HasRows && p.claimed {
+			var owner string
+			owner, err = p.readRow(ctx, p.claimID(d.quoted))
+			out.Foreign = owner != claim
+		}
 		return err
 	} else if out.Exists {
 		return nil

@@ -126,15 +126,6 @@ func TestCopyOfUnloggedValuesIsHealthy(t *testing.T) {
 	}
 }
 
-func TestCopyExplainsZeroDates(t *testing.T) {
-	r := newCopyRig(t, "mariadb", "postgresql")
-	r.from.do(t, "CREATE TABLE a (k int PRIMARY KEY, d datetime)", "INSERT IGNORE INTO a VALUES (1, '0000-00-00')")
-	r.start()
-	if err := r.put(r.capture.Take(1)); err == nil || !strings.Contains(err.Error(), "zero month or day") {
-		t.Errorf("got %v", err)
-	}
-}
-
 func TestCopyWidensTypesThatAvroCannotPromote(t *testing.T) {
 	r := newCopyRig(t, "postgresql", "postgresql")
 	handler, err := devregistry.New("")

@@ -119,6 +119,9 @@ func namedField(tab *table, l *layout, name string, cause error) *fieldColumn {
 
 // rowRemedy names the setting with which a row would be accepted. field is nil if the column at fault is unknown.
 func (c *Config) rowRemedy(field *fieldColumn, cause error) remedy {
+	if e, ok := errors.AsType[*zeroDateError](cause); ok {
+		return e.remedy
+	}
 	var pg *pgconn.PgError
 	var my *mysql.MySQLError
 	var embedded *sqlite.Error

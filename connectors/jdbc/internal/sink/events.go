@@ -119,6 +119,12 @@ func (e *events) plan(ctx context.Context, r *data.Record) (d *target, p plan, r
 	if d, err = e.target(r, event.source); d == nil {
 		return nil, p, nil, err
 	}
+	if c.Copy && isEvent {
+		if ok, err := e.tables.admits(ctx, d, sourceTableOf(event.source)); !ok {
+			e.only[r.Topic] = nil // skips its tombstones too
+			return nil, p, nil, err
+		}
+	}
 	if event.op == "t" {
 		if ok, err := e.mayTruncate(ctx, d, r); !ok {
 			return nil, p, nil, err

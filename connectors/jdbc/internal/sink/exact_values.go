@@ -125,7 +125,12 @@ func longestFraction(s string) (n int) {
 
 // hasLongNumber reports whether a JSON document has a number that neither an integer nor a float of 64 bits holds.
 func hasLongNumber(v data.Value) bool {
-	text, quoted := v.Str(), false
+	return anyLongFloat(v.Str(), func(number string) bool { return roundsToFloat(data.OfString(number), false) })
+}
+
+// anyLongFloat reports whether a JSON document has a matching float with an exponent or more than 15 characters.
+func anyLongFloat(text string, matches func(number string) bool) bool {
+	quoted := false
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case c == '\\':
@@ -139,7 +144,7 @@ func hasLongNumber(v data.Value) bool {
 			}
 			_, signed := strconv.ParseInt(number, 10, 64)
 			_, unsigned := strconv.ParseUint(number, 10, 64)
-			if signed != nil && unsigned != nil && roundsToFloat(data.OfString(number), false) {
+			if signed != nil && unsigned != nil && matches(number) {
 				return true
 			}
 		}

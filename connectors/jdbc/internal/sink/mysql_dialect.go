@@ -47,6 +47,7 @@ var mysqlDialect = dialect{
 	copies: &copyDialect{columns: copytype.ForMySQL, modifies: true, rights: mysqlRights,
 		collations: "SELECT /*M!101001 full_collation_name, */ collation_name " +
 			"FROM information_schema.collation_character_set_applicability",
+		caseless:     "SELECT 1 FROM DUAL WHERE @@lower_case_table_names > 0",
 		schemaExists: "SELECT 1 FROM information_schema.schemata WHERE schema_name = "},
 	offsets: &offsetDialect{
 		tableOptions: " ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin",

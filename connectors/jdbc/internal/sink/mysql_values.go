@@ -24,8 +24,10 @@ func (s *mySQL) literal(col *column) (encoder, error) {
 			return append(out, '\''), err
 		}, nil
 	}
-	if col.key && col.to.single && (col.kind == data.KindFloat32 || col.kind == data.KindFloat64) ||
-		s.c.Exact && col.to.class == floatClass && col.kind == data.KindFloat32 {
+	if s.c.Exact && col.to.class == floatClass && (col.kind == data.KindFloat32 || col.kind == data.KindFloat64) {
+		return appendExactFloat, nil
+	}
+	if col.key && col.to.single && (col.kind == data.KindFloat32 || col.kind == data.KindFloat64) {
 		// MySQL compares a FLOAT as a double, so a key is found only by all its digits.
 		return func(b []byte, v data.Value) ([]byte, error) { return appendFloat(b, float64(float32(v.Float())), 64) }, nil
 	}
@@ -96,4 +98,11 @@ func (s *mySQL) text(b, text []byte) []byte {
 		}
 	}
 	return append(append(b, text[begin:]...), '\'')
+}
+
+func appendExactFloat(b []byte, v data.Value) ([]byte, error) {
+	if isNegativeZero(v) {
+		return append(b, "-0e0"...), nil // -0 is an integer
+	}
+	return appendFloat(b, v.Float(), 64)
 }

@@ -21,6 +21,8 @@ type target struct {
 	order targetOrder
 	// keySchema is that of the last change event whose source has named the table.
 	keySchema *data.Schema
+	// origins has the source tables of a copy that map to the table: nil for its owner, and a loss for the others.
+	origins map[sourceTable]*connectors.Finding
 }
 
 // targetKey identifies a target. Only a topic with its own field list needs its own.
@@ -81,6 +83,7 @@ func (t *tables) targetNamed(name database.Name, topic string) (*target, error) 
 	d := t.targets[key]
 	if d == nil {
 		d = &target{name: name, quoted: quoted, layouts: data.NewSchemaCache[*data.SchemaCache[*layout]](layoutsKept)}
+		d.origins = map[sourceTable]*connectors.Finding{}
 		t.targets[key] = d
 	}
 	return d, nil

@@ -32,7 +32,7 @@ var sqliteDialect = dialect{
 	bytesLiteral: func(digits string) string { return "x'" + digits + "'" },
 
 	upsert: byReplace, savepoint: standardSavepoint,
-	copies: &copyDialect{columns: copytype.ForSQLite},
+	copies: &copyDialect{columns: copytype.ForSQLite, caseless: "SELECT 1"},
 	offsets: &offsetDialect{
 		literal: singleQuoted, insertNew: "INSERT", skipExisting: " ON CONFLICT DO NOTHING",
 		thisSession: "''", // SQLite has no sessions
