@@ -22,7 +22,7 @@ func manageCommands(stdout, stderr io.Writer, builtIn []connectors.Plugin) []*co
 	with := manage.IO{In: os.Stdin, Out: stdout, Err: stderr, Getenv: os.Getenv, Terminal: isTerminal(os.Stdin),
 		Screen: isTerminal(stdout), ConfigDir: os.UserConfigDir, CheckOffline: offlineCheck(builtIn), Now: time.Now}
 	if with.Terminal {
-		with.Password = func() ([]byte, error) { return term.ReadPassword(int(os.Stdin.Fd())) }
+		with.Password = typedPassword
 	}
 	commands := manage.Commands(with)
 	for _, c := range commands {
@@ -35,6 +35,24 @@ func manageCommands(stdout, stderr io.Writer, builtIn []connectors.Plugin) []*co
 		}
 	}
 	return commands
+}
+
+// typedPassword reads a line from the terminal without showing it. Ctrl-C must arrive as a key: the command catches the
+// signal, which would not end the read.
+func typedPassword() ([]byte, error) {
+	fd := int(os.Stdin.Fd())
+	mode, err := term.MakeRaw(fd)
+	if err != nil {
+		return nil, err
+	}
+	line, err := term.NewTerminal(struct {
+		io.Reader
+		io.Writer
+	}{os.Stdin, io.Discard}, "").ReadPassword("")
+	if errors.Is(err, io.EOF) {
+		err = context.Canceled
+	}
+	return []byte(line), errors.Join(err, term.Restore(fd, mode))
 }
 
 // offlineCheck returns a function that checks a configuration against the program's own plugins.
