@@ -41,7 +41,8 @@ func (d database) read(t *testing.T, table string) map[int64]sql.NullString {
 			"real": "v::float8::text", "timestamp with time zone": "v::timestamp::text",
 		}[typeOf("SET TIME ZONE 'UTC'", "'public'")], "CASE WHEN num_nulls(v) = 0 THEN concat(v) END")
 	case dbtest.KindMySQL, dbtest.KindMariaDB:
-		expression = cmp.Or(map[string]string{"bit": "BIN(v)", "float": "v * 1e0", "double": "v * 1e0"}[typeOf("SET time_zone = '+00:00'", "DATABASE()")], "CONCAT(v)")
+		forms := map[string]string{"bit": "BIN(v)", "float": "v * 1e0", "double": "v * 1e0"}
+		expression = cmp.Or(forms[typeOf("SET time_zone = '+00:00'", "DATABASE()")], "CONCAT(v)")
 	}
 	rows, err := conn.QueryContext(t.Context(), "SELECT id, "+expression+" FROM "+table)
 	must(t, err)

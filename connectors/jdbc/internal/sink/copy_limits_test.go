@@ -3,7 +3,6 @@ package sink_test
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -78,8 +77,7 @@ func TestCopyCheckCreatesNoFile(t *testing.T) {
 	for path, usable := range map[string]bool{"db": true, "missing/db": false, "db?mode=rw": false} {
 		r.sinkConfig["connection.url"] = "jdbc:sqlite:" + filepath.Join(dir, path)
 		plan, err := r.target.CheckTarget(t.Context(), r.sinkConfig, r.tables())
-		if usable != (err == nil) ||
-			usable != slices.ContainsFunc(plan.DDL, func(s string) bool { return strings.Contains(s, "PRIMARY KEY (") }) {
+		if usable != (err == nil) || usable != strings.Contains(strings.Join(plan.DDL, ";"), "PRIMARY KEY (") {
 			t.Errorf("%s: got %+v, %v", path, plan, err)
 		}
 	}
