@@ -31,6 +31,5 @@ func canCreate(path string) bool {
 		return false
 	}
 	folder, _ := filepath.Split(path) // cleaning the path would misread ".." after a link
-	probe, err := os.CreateTemp(folder+".", ".troupe-check")
-	return err == nil && errors.Join(probe.Close(), os.Remove(probe.Name())) == nil
+	return writable(folder + ".")
 }
