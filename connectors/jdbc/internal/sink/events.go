@@ -119,7 +119,7 @@ func (e *events) plan(ctx context.Context, r *data.Record) (d *target, p plan, r
 	if d, err = e.target(r, event.source); d == nil {
 		return nil, p, nil, err
 	}
-	if c.Copy && isEvent {
+	if c.Copy && isEvent && e.tc != nil { // a checker has no task, and claims nothing
 		if ok, err := e.tables.admits(ctx, d, sourceTableOf(event.source)); !ok {
 			e.only[r.Topic] = nil // skips its tombstones too
 			return nil, p, nil, err
