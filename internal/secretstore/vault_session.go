@@ -66,6 +66,7 @@ type vaultSession struct {
 
 	token   chan vaultToken // capacity 1; the receiver may replace the token
 	changed chan struct{}   // capacity 1; wakes maintain
+	refused refusedLogin    // owned by the receiver of token
 }
 
 func newVaultSession(p params, client *vaultClient, log *slog.Logger) (*vaultSession, error) {
@@ -161,7 +162,14 @@ func (s *vaultSession) logIn(ctx context.Context) (vaultToken, error) {
 			return vaultToken{}, err
 		}
 	}
+	if s.refused.blocks(body) {
+		return vaultToken{}, s.refused.err
+	}
 	r, err := s.client.call(ctx, s.loginPath, "", body)
+	if _, isAppRole := body["role_id"]; isAppRole && statusOf(err) != 0 {
+		s.refused = refuseLogin(body, fmt.Errorf("logging in at %s: %w", s.loginPath, err))
+		return vaultToken{}, s.refused.err
+	}
 	if err == nil && r.Auth.Token == "" {
 		err = loginFailed(errors.New("the response has no token"))
 	} else if statusOf(err) != 0 {

@@ -88,6 +88,28 @@ func TestVault(t *testing.T) {
 		revoke(first)
 		wantValue(t, p, password, "s3cret-2")
 	})
+	t.Run("lockout", func(t *testing.T) {
+		server.Call("sys/auth/approle", object{"type": "approle"})
+		server.Call("auth/approle/role/nodes", object{"token_policies": "orders", "role_id": "nodes"})
+		file := writeFile(t, filepath.Join(dir, "expired"), "s3cret-expired")
+		p := openVault(t, "auth.method", "approle", "role.id", "nodes", "secret.id.file", file)
+		for i := range 10 {
+			wantError(t, p, fmt.Sprintf("secret/orders/%d:k", i), advice.Authentication, "lockout")
+		}
+		writeFile(t, file, server.Call("auth/approle/role/nodes/secret-id", object{}).Data["secret_id"].(string))
+		wantValue(t, p, password, "s3cret-2")
+
+		// The refusal also ends with time, here after the secret id has become valid.
+		p = openVault(t, "auth.method", "approle", "role.id", "nodes", "secret.id", "s3cret-later")
+		wantError(t, p, password, advice.Authentication, "lockout")
+		server.Call("auth/approle/role/nodes/custom-secret-id", object{"secret_id": "s3cret-later"})
+		refused := &p.store.(*vault).refused
+		if time.Until(refused.until) < 15*time.Minute {
+			t.Errorf("the next login is at %s, while Vault still counts the last one", refused.until)
+		}
+		refused.until = time.Now()
+		wantValue(t, p, password, "s3cret-2")
+	})
 	t.Run("renewal", func(t *testing.T) {
 		token := newToken("1h")
 		session := openVault(t, "token", token).store.(*vault).vaultSession
