@@ -76,19 +76,24 @@ func (a *Authenticator) bearer(ctx context.Context, token string) (*access.Princ
 	} else if err != nil {
 		return nil, TokenError{&access.LoginError{Reason: err.Error()}}
 	}
+	a.provider.standardize(&v)
 	name, groups := a.mapping.nameOf(v.claims), a.mapping.groupsOf(v.claims)
 	if !slices.ContainsFunc(v.Audience, func(audience string) bool { return slices.Contains(a.audiences, audience) }) {
 		return nil, TokenError{&access.LoginError{User: name,
 			Reason: fmt.Sprintf("the token's audience is %q, and rest.oidc.audience is %q", v.Audience, a.audiences)}}
 	}
 	p := &access.Principal{Name: name, Method: "oidc", Grants: a.mapping.grantsOf(groups)}
-	warnIfNoRole(a.log, p, groups)
+	a.mapping.warnOfMissingRoles(a.log, p, v.claims, groups)
 	v.by.accepted.put(digest, acceptedToken{p, v.Expiry})
 	return p, nil
 }
 
-func warnIfNoRole(log *slog.Logger, p *access.Principal, groups []string) {
-	if len(p.Grants) == 0 {
+func (m mapping) warnOfMissingRoles(log *slog.Logger, p *access.Principal, c claims, groups []string) {
+	switch {
+	case slices.Contains(m.groupClaims, "groups") && (c.find("_claim_names.groups") != nil || c["hasgroups"] != nil):
+		log.Warn("a token omits its user's groups because there are too many (group overage); in Entra ID, emit only "+
+			"the groups assigned to the application, or use app roles and rest.oidc.groups.claim=roles", "user", p.Name)
+	case len(p.Grants) == 0:
 		log.Warn("a user of the OIDC provider has no role; check rest.oidc.roles and rest.oidc.groups.claim",
 			"user", p.Name, "groups", groups)
 	}

@@ -94,9 +94,14 @@ func readConfig(s *workerconfig.Settings) (*config, workerconfig.Problems) {
 	c.mapping = mapping{userClaims: list("rest.oidc.user.claim"), groupClaims: list("rest.oidc.groups.claim")}
 	c.mapping.bindings, err = parseBindings(text("rest.oidc.roles"))
 	check("rest.oidc.roles", err)
+	check("rest.oidc.roles", checkStrangers(c.issuer, c.mapping.bindings))
+	c.mapping.sharedIssuer = isShared(c.issuer)
 	clientID := text("rest.oidc.client.id")
 	if len(c.audiences) == 0 {
 		c.audiences = []string{clientID}
+		if entraV1Issuer(c.issuer) != "" {
+			c.audiences = append(c.audiences, "api://"+clientID) // the default application ID URI
+		}
 	}
 	if slices.Contains(c.audiences, "") {
 		check("rest.oidc.audience",

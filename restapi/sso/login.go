@@ -91,10 +91,11 @@ func (l *Login) Finish(w http.ResponseWriter, r *http.Request) (p *access.Princi
 		return nil, "", fmt.Errorf("the provider refused the login: %.100s %.300s", code,
 			query.Get("error_description"))
 	}
-	user, groups, err := l.redeem(oidc.ClientContext(r.Context(), l.provider.client), query.Get("code"), at)
+	id, groups, err := l.redeem(oidc.ClientContext(r.Context(), l.provider.client), query.Get("code"), at)
 	if err != nil {
 		return nil, "", err
 	}
+	user := l.mapping.nameOf(id)
 	s := session{ID: rand.Text(), Name: user, Groups: l.mapping.bound(groups),
 		Expiry: time.Now().Add(l.config.sessionLife)}
 	if err := l.cookies.set(w, r, sessionCookie, s, l.config.sessionLife); err != nil {
@@ -102,34 +103,34 @@ func (l *Login) Finish(w http.ResponseWriter, r *http.Request) (p *access.Princi
 	}
 	l.cookies.remove(w, r, signedOutCookie)
 	p = l.principal(s)
-	warnIfNoRole(l.log, p, groups)
+	l.mapping.warnOfMissingRoles(l.log, p, id, groups)
 	return p, at.View, nil
 }
 
-// redeem exchanges an authorization code for the user's name and groups.
-func (l *Login) redeem(ctx context.Context, code string, at attempt) (user string, groups []string, err error) {
+// redeem exchanges an authorization code for the ID token's claims and the user's groups.
+func (l *Login) redeem(ctx context.Context, code string, at attempt) (_ claims, groups []string, err error) {
 	m, err := l.provider.get(ctx)
 	if err != nil {
-		return "", nil, err
+		return nil, nil, err
 	}
 	tokens, err := l.client(m, at.Redirect).Exchange(ctx, code, oauth2.VerifierOption(at.Verifier))
 	if err != nil {
-		return "", nil, fmt.Errorf("the provider did not issue tokens: %.300s", err.Error())
+		return nil, nil, fmt.Errorf("the provider did not issue tokens: %.300s", err.Error())
 	}
 	raw, _ := tokens.Extra("id_token").(string)
 	id, err := l.provider.verify(ctx, raw)
 	switch {
 	case err != nil:
-		return "", nil, fmt.Errorf("checking the ID token: %w", err)
+		return nil, nil, fmt.Errorf("checking the ID token: %w", err)
 	case !slices.Contains(id.Audience, l.config.clientID):
-		return "", nil, fmt.Errorf("the ID token's audience is %q instead of rest.oidc.client.id", id.Audience)
+		return nil, nil, fmt.Errorf("the ID token's audience is %q instead of rest.oidc.client.id", id.Audience)
 	case id.Nonce != at.Nonce:
-		return "", nil, errors.New("the ID token belongs to another login")
+		return nil, nil, errors.New("the ID token belongs to another login")
 	}
 	groups = l.mapping.groupsOf(id.claims)
 	// Keycloak lists roles only in the access token, and Okta may list groups only at the UserInfo endpoint.
 	var c claims
-	t, err := id.by.verifier.Verify(ctx, tokens.AccessToken)
+	t, err := id.by.verify(ctx, tokens.AccessToken)
 	if err == nil && t.Subject == id.Subject && t.Claims(&c) == nil {
 		groups = append(groups, l.mapping.groupsOf(c)...)
 	}
@@ -140,5 +141,5 @@ func (l *Login) redeem(ctx context.Context, code string, at attempt) (user strin
 			groups = l.mapping.groupsOf(c)
 		}
 	}
-	return l.mapping.nameOf(id.claims), groups, nil
+	return id.claims, groups, nil
 }

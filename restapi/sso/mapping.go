@@ -80,6 +80,7 @@ func hasGrant(group string) bool {
 type mapping struct {
 	userClaims, groupClaims []string
 	bindings                []binding
+	sharedIssuer            bool // strangers can claim any email address there
 }
 
 func (m mapping) nameOf(c claims) string {
@@ -95,6 +96,9 @@ func (m mapping) nameOf(c claims) string {
 func (m mapping) groupsOf(c claims) []string {
 	var groups []string
 	for _, path := range m.groupClaims {
+		if path == "email" && m.sharedIssuer && fmt.Sprint(c["email_verified"]) != "true" {
+			continue
+		}
 		values, isArray := c.find(path).([]any)
 		if !isArray {
 			values = []any{c.find(path)}

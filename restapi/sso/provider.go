@@ -36,9 +36,10 @@ var ErrUnavailable = errors.New("the OIDC provider is unavailable; the worker's 
 // provider keeps the endpoints and signing keys of an OpenID Connect provider current. go-oidc's remote key set would
 // trust a withdrawn key for ever, and send a request for every forged token.
 type provider struct {
-	issuer string
-	client *http.Client
-	log    *slog.Logger
+	issuer   string
+	v1Issuer string // see entraV1Issuer
+	client   *http.Client
+	log      *slog.Logger
 
 	current atomic.Pointer[metadata] // nil until a fetch succeeds
 	wake    chan struct{}
@@ -51,13 +52,14 @@ type provider struct {
 // metadata is the result of one fetch.
 type metadata struct {
 	*oidc.Provider
-	keys     oidc.StaticKeySet
-	verifier *oidc.IDTokenVerifier // leaves the audience to the caller
-	accepted tokenCache            // is dropped together with the keys that verified its tokens
+	keys      oidc.StaticKeySet
+	verifiers []*oidc.IDTokenVerifier // one for each form of the issuer; they leave the audience to the caller
+	accepted  tokenCache              // is dropped together with the keys that verified its tokens
 }
 
 func newProvider(issuer string, transport http.RoundTripper, log *slog.Logger) *provider {
-	return &provider{issuer: issuer, client: &http.Client{Transport: transport, Timeout: requestTimeout}, log: log,
+	return &provider{issuer: issuer, v1Issuer: entraV1Issuer(issuer),
+		client: &http.Client{Transport: transport, Timeout: requestTimeout}, log: log,
 		wake: make(chan struct{}, 1), stopped: make(chan struct{}), nextFetch: make(chan struct{})}
 }
 
@@ -138,10 +140,25 @@ func (p *provider) fetch(ctx context.Context) (*metadata, error) {
 	if m.keys, err = p.fetchKeys(ctx, endpoints.JWKSURL); err != nil {
 		return nil, fmt.Errorf("reading the keys at %s: %w", endpoints.JWKSURL, err)
 	}
-	m.verifier = oidc.NewVerifier(p.issuer, &m.keys, &oidc.Config{SkipClientIDCheck: true,
+	checks := &oidc.Config{SkipClientIDCheck: true,
 		SupportedSigningAlgs: []string{oidc.RS256, oidc.RS384, oidc.RS512, oidc.PS256, oidc.PS384, oidc.PS512,
-			oidc.ES256, oidc.ES384, oidc.ES512, oidc.EdDSA}})
+			oidc.ES256, oidc.ES384, oidc.ES512, oidc.EdDSA}}
+	if p.v1Issuer != "" {
+		m.verifiers = append(m.verifiers, oidc.NewVerifier(p.v1Issuer, &m.keys, checks))
+	}
+	m.verifiers = append(m.verifiers, oidc.NewVerifier(p.issuer, &m.keys, checks))
 	return m, nil
+}
+
+// verify checks a token's signature, issuer and lifetime.
+func (m *metadata) verify(ctx context.Context, token string) (t *oidc.IDToken, err error) {
+	for _, verifier := range m.verifiers {
+		t, err = verifier.Verify(ctx, token)
+		if _, expired := errors.AsType[*oidc.TokenExpiredError](err); err == nil || expired {
+			break
+		}
+	}
+	return t, err
 }
 
 func (p *provider) fetchKeys(ctx context.Context, url string) (keys oidc.StaticKeySet, err error) {
@@ -193,7 +210,7 @@ func (p *provider) verify(ctx context.Context, token string) (v verified, err er
 			return v, err
 		}
 	}
-	if v.IDToken, err = v.by.verifier.Verify(ctx, token); err != nil {
+	if v.IDToken, err = v.by.verify(ctx, token); err != nil {
 		return v, describe(err)
 	}
 	return v, v.Claims(&v.claims)

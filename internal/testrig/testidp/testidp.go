@@ -91,13 +91,14 @@ func (p *Provider) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// ServeHTTP implements [http.Handler]. The issuer must have no path.
+// ServeHTTP implements [http.Handler].
 func (p *Provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if p.Down.Load() {
 		http.Error(w, "down", http.StatusServiceUnavailable)
 		return
 	}
-	switch r.URL.Path {
+	issuer, _ := url.Parse(p.Issuer) // tests pass valid URLs
+	switch strings.TrimPrefix(r.URL.Path, issuer.Path) {
 	case "/.well-known/openid-configuration":
 		respond(w, http.StatusOK, oidc.ProviderConfig{IssuerURL: p.Issuer, AuthURL: p.Issuer + "/auth",
 			TokenURL: p.Issuer + "/token", UserInfoURL: p.Issuer + "/userinfo", JWKSURL: p.Issuer + "/keys"})
