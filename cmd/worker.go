@@ -22,6 +22,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/connectconfig"
 	"github.com/troupeio/troupe/internal/certwatch"
+	"github.com/troupeio/troupe/internal/redact"
 	"github.com/troupeio/troupe/restapi"
 )
 
@@ -63,7 +64,7 @@ func startWorker(ctx context.Context, mode workerconfig.Mode, props map[string]s
 		p.jars.close()
 		return nil, fmt.Errorf("the worker's properties are not valid:\n%w", l.resolver.HideIn(wrong))
 	}
-	logs.Hide(l.resolver.Hide)
+	logs.Hide(func(text string) string { return redact.Names(l.resolver.Hide(text)) })
 	defer func() {
 		if err != nil {
 			p.close()
@@ -100,7 +101,7 @@ func startWorker(ctx context.Context, mode workerconfig.Mode, props map[string]s
 		return nil, err
 	}
 	p.tracing = telemetry.FromEnv(ctx, os.Getenv, version, cmp.Or(l.Props["node.id"], o.Worker), log)
-	p.tracing.Hide(l.resolver.HideIn)
+	p.tracing.Hide(l.errorInSpan)
 	if !alone && mode != workerconfig.Standalone {
 		logs.Name(cmp.Or(l.Props["node.id"], o.Worker))
 	}
@@ -112,6 +113,14 @@ func startWorker(ctx context.Context, mode workerconfig.Mode, props map[string]s
 	}
 	log.Info("Kafka Connect started", "worker", o.Worker, "version", version)
 	return p, nil
+}
+
+// errorInSpan masks a task's error for a span. A collector knows no roles, so with roles it gets a viewer's version.
+func (l *loaded) errorInSpan(err error) error {
+	if l.rest.HasRoles() {
+		return errors.New(redact.Withheld)
+	}
+	return errors.New(new(redact.Mask).Text(l.resolver.Hide(err.Error())))
 }
 
 // startREST opens the listeners, and returns the worker's name and where other nodes reach

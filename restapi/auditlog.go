@@ -45,16 +45,17 @@ func (s *Server) logAudit(r *http.Request, rec *recorder, req *about) {
 	record := auditlog.Record{Time: time.Now().UTC(), Outcome: auditlog.Done, User: req.user, Login: req.login,
 		Address: hostOf(r.RemoteAddr), Method: clip(r.Method), Path: clip(r.URL.EscapedPath()),
 		Connector: clip(req.connector), Status: status, Before: req.before, After: req.after, Changed: req.changed}
+	var mask redact.Mask
 	switch {
 	case refused:
 		var response ErrorResponse
 		_ = json.Unmarshal(rec.failure, &response) // a 401 is plain text
-		record.Outcome, record.Reason = auditlog.Refused, clip(cmp.Or(req.refusal, response.Message))
+		record.Outcome, record.Reason = auditlog.Refused, clip(cmp.Or(req.refusal, mask.Text(response.Message)))
 	case status >= http.StatusBadRequest:
 		record.Outcome = auditlog.Failed // the message may quote any value of a configuration
 	}
 	if writes || reveals { // the query of another read may hold the code of a login
-		record.Query, record.Body = clip(r.URL.RawQuery), mapStrings(req.body, redact.Text)
+		record.Query, record.Body = clip(r.URL.RawQuery), mapStrings(req.body, mask.Text)
 	}
 	if reveals {
 		record.Read, record.Connectors = req.read, req.readOf

@@ -141,7 +141,7 @@ func (g *configGuard) checkWrite(ctx context.Context, p *access.Principal, name 
 // checkUnmasked refuses a configuration that was copied from a masked response.
 func checkUnmasked(config map[string]string) error {
 	for _, key := range slices.Sorted(maps.Keys(config)) {
-		if redact.IsMasked(config[key]) {
+		if redact.IsMasked(key + config[key]) {
 			return cluster.Errorf(http.StatusBadRequest, "%s contains %s, which stands for a masked secret. "+
 				"Send the real value, or leave the setting out of a PATCH", key, redact.Hidden)
 		}
@@ -169,6 +169,19 @@ func (g *configGuard) checkLimits(ctx context.Context, p *access.Principal, name
 	return nil
 }
 
+// offsets guards PATCH /connectors/{connector}/offsets against offsets that were copied from a masked response.
+func (g *configGuard) offsets(next handler) handler {
+	return g.checking(next, func(_ context.Context, _ *access.Principal, r *request) error {
+		var body Offsets
+		text, _ := readBody(r) // next reports an unreadable body
+		if json.Unmarshal(text, &body) == nil && slices.ContainsFunc(body.Offsets, Offset.IsMasked) {
+			return cluster.Errorf(http.StatusBadRequest, "An offset contains %s, which stands for a masked value. "+
+				"Read the offsets as an editor", redact.Hidden)
+		}
+		return nil
+	})
+}
+
 // beforeTimeout bounds the wait for the configuration that a request is about to replace.
 const beforeTimeout = 5 * time.Second
 
@@ -193,9 +206,9 @@ func (g *configGuard) record(next handler) handler {
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(r.Context()), beforeTimeout)
 		defer cancel()
 		note(r.Request, func(s *about) {
-			s.before = redact.Config(before, g.plugins.Passwords(ctx, before))
-			s.after = redact.Config(info.Config, g.plugins.Passwords(ctx, info.Config))
-			s.changed = changedSettings(before, info.Config)
+			s.before = g.plugins.Mask(ctx, before).Config(before)
+			s.after = g.plugins.Mask(ctx, info.Config).Config(info.Config)
+			s.changed = maskNames(changedSettings(before, info.Config))
 		})
 	}
 }

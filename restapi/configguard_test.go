@@ -73,7 +73,7 @@ func TestConfigGuard(t *testing.T) {
 		{"patch removes it", team, "PATCH", "/connectors/a/config", `{"url":"mine","pin":null}`, "200"},
 		{"patch of no connector", team, "PATCH", "/connectors/a2/config", `{}`, "404"},
 		{"masked value", "admin", "PUT", "/connectors/a/config", `{"pin":"[hidden]"}`, "400 masked"},
-		{"masked part", "admin", "PATCH", "/connectors/a/config", `{"url":"x://u:[hidden]@h"}`, "400 masked"},
+		{"masked part", "admin", "PATCH", "/connectors/a/config", `{"url":"x://[hidden]@h"}`, "400 masked"},
 		{"validate", team, "PUT", validate, `{"x":"${env:TEAM_X}"}`, "200"},
 		{"validate another's", team, "PUT", validate, `{"name":"b"}`, "403 connector b"},
 		{"validate a reference", team, "PUT", validate, `{"x":"${file:/etc/shadow:root}"}`, "403 shadow"},
@@ -109,11 +109,19 @@ func TestAuditLog(t *testing.T) {
 	}{
 		{as("editor"), "POST", "/connectors", `{"name":"a","config":{"pin":"1234","url":"x://u:pw@h"}}`,
 			"outcome:done," + ann + "method:POST,path:/connectors,connector:a,status:201," +
-				"after:{name:a,pin:[hidden],url:x://u:[hidden]@h}}"},
+				"after:{name:a,pin:[hidden],url:x://[hidden]@h}}"},
 		{as("editor"), "PATCH", "/connectors/a/config", `{"pin":"5678","url":null}`,
 			"outcome:done," + ann + "method:PATCH,path:/connectors/a/config,connector:a,status:200," +
-				"before:{name:a,pin:[hidden],url:x://u:[hidden]@h},after:{name:a,pin:[hidden]},changed:[pin,url]}"},
+				"before:{name:a,pin:[hidden],url:x://[hidden]@h},after:{name:a,pin:[hidden]},changed:[pin,url]}"},
 		{as("viewer"), "GET", "/connectors/a", "", ""},
+		{as("editor"), "GET", "/connectors/a", "",
+			"outcome:done," + ann + "method:GET,path:/connectors/a,connector:a,status:200,read:[secrets]}"},
+		{as("editor"), "GET", "/connectors/a", "", ""}, // a repetition
+		{as("editor"), "GET", "/connectors/missing?export=true", "", ""},
+		{as("editor"), "PATCH", "/connectors/a/offsets",
+			`{"offsets":[{"partition":{},"offset":{"a":"bob","b":"[hidden]","lsn":1}}]}`,
+			"outcome:failed," + ann + "method:PATCH,path:/connectors/a/offsets,connector:a," +
+				"status:400,body:{offsets:[{partition:{},offset:{a:[hidden],b:[hidden],lsn:1}}]}}"},
 		{as("editor"), "PUT", "/connector-plugins/x/config/validate", `{}`, ""},
 		{as("operator"), "PUT", "/connectors/a/pause?why=x", "",
 			"outcome:done," + ann + "method:PUT,path:/connectors/a/pause,query:why=x,connector:a,status:202}"},

@@ -81,6 +81,7 @@ func (v *redactor) findings(connector string, list []finding.Entry, dismissals [
 	hide := func(text string) string { return v.withoutSecrets(connector, text) }
 	for i := range list {
 		list[i] = list[i].Hide(hide)
+		v.cure(connector, &list[i].Cure)
 	}
 	for i := range dismissals {
 		dismissals[i].Subject = hide(dismissals[i].Subject)

@@ -188,6 +188,13 @@ paths:
       tags:
       - connectors
       summary: A connector's configuration and tasks
+      parameters:
+      - name: export
+        in: query
+        description: Marks the request as an export in the audit log. The response is the same.
+        schema:
+          type: boolean
+          default: false
       responses:
         '200':
           description: The configuration is as it was given; references to config providers are not resolved.

@@ -8,6 +8,7 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/redact"
 )
 
 // Plugins is what the gateway asks about plugins: their list, their settings and
@@ -23,8 +24,8 @@ type Plugins interface {
 	Check(ctx context.Context, config map[string]*string) (map[string]string, error)
 	// Resolve returns a configuration with its references to config providers replaced.
 	Resolve(ctx context.Context, config map[string]string) (map[string]string, error)
-	// Passwords returns the settings of a configuration that have, or may have, the type PASSWORD.
-	Passwords(ctx context.Context, config map[string]string) map[string]bool
+	// Mask returns the view of a connector for readers below the editor role.
+	Mask(ctx context.Context, config map[string]string) *redact.Mask
 	// Review returns the errors and the warnings of a configuration.
 	Review(ctx context.Context, config map[string]*string) cluster.ConfigCheck
 	// Remainders lists the objects that a connector has in its database, and with drop it drops them.

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -15,28 +16,28 @@ import (
 	"github.com/troupeio/troupe/restapi/access"
 )
 
-// withheld replaces a text that may quote a record.
-const withheld = "[hidden: needs the operator role]"
+const withheld = redact.Withheld
 
 // redaction removes from responses what the user's roles do not cover. It works on the finished response, so it
 // treats the results of other nodes like this node's.
 type redaction struct {
 	herder  func(context.Context) (cluster.API, error)
 	plugins Plugins
+	audits  bool
 }
 
 // redactor redacts one response. redactor.go has a method for each type of response.
 type redactor struct {
 	*redaction
-	r       *request
-	ctx     context.Context //nolint:containedctx // the request's; its reads of configurations do not wait for Kafka
-	secrets map[string][]string
+	r     *request
+	ctx   context.Context //nolint:containedctx // the request's; its reads of configurations do not wait for Kafka
+	masks map[string]*redact.Mask
 }
 
 func (rd *redaction) of(r *request) *redactor {
 	ctx := cluster.WithOneRead(r.Context())
 	cluster.ClaimRead(ctx)
-	return &redactor{redaction: rd, r: r, ctx: ctx, secrets: make(map[string][]string)}
+	return &redactor{redaction: rd, r: r, ctx: ctx, masks: make(map[string]*redact.Mask)}
 }
 
 // restricts reports whether the user may lack the right to see a part of the response.
@@ -75,10 +76,14 @@ func redacted[T any](rd *redaction, next handler, apply func(*redactor, *T)) han
 // redactList redacts GET /connectors, whose type depends on the query.
 func redactList(rd *redaction, list handler) handler {
 	names, expanded := redacted(rd, list, (*redactor).names), redacted(rd, list, (*redactor).expanded)
+	withInfo := configs(rd, list, (*redactor).expanded)
 	return func(w http.ResponseWriter, r *request) {
-		if r.query.Has("expand") {
+		switch {
+		case slices.Contains(r.query["expand"], "info"):
+			withInfo(w, r)
+		case r.query.Has("expand"):
 			expanded(w, r)
-		} else {
+		default:
 			names(w, r)
 		}
 	}
@@ -136,9 +141,10 @@ func (h *heldResponse) send(body []byte) {
 // config returns a configuration unchanged for editors, and with its secrets masked for other users.
 func (v *redactor) config(connector string, config map[string]string) map[string]string {
 	if v.r.may(access.Editor, connector) {
+		v.noteSecrets(connector, config)
 		return config
 	}
-	return redact.Config(config, v.plugins.Passwords(v.ctx, config))
+	return v.plugins.Mask(v.ctx, config).Config(config)
 }
 
 // withoutSecrets returns a text about a connector, and masks the connector's secrets for users other than editors.
@@ -146,13 +152,15 @@ func (v *redactor) withoutSecrets(connector, text string) string {
 	if text == "" || v.r.may(access.Editor, connector) {
 		return text
 	}
-	secrets, known := v.secrets[connector]
-	if !known {
-		config := v.stored(connector)
-		secrets = redact.Secrets(config, v.plugins.Passwords(v.ctx, config))
-		v.secrets[connector] = secrets
+	return v.mask(connector).Text(text)
+}
+
+// mask returns the mask of a connector's stored configuration.
+func (v *redactor) mask(connector string) *redact.Mask {
+	if v.masks[connector] == nil {
+		v.masks[connector] = v.plugins.Mask(v.ctx, v.stored(connector))
 	}
-	return redact.Text(redact.Remove(text, secrets))
+	return v.masks[connector]
 }
 
 // stored returns a connector's configuration, or nil if the connector has been deleted or the worker is starting.
@@ -182,7 +190,9 @@ func (v *redactor) errorText(connector, text string) string {
 
 // allStrings masks secrets in every string of a response whose members the connector's plugin chooses.
 func (v *redactor) allStrings(text *json.RawMessage) {
-	*text = mapStrings(*text, func(s string) string { return v.withoutSecrets(v.r.vars["connector"], s) })
+	if connector := v.r.vars["connector"]; !v.r.may(access.Editor, connector) {
+		*text = mapStrings(*text, v.mask(connector).Content)
+	}
 }
 
 // jsonString matches a JSON string, and the colon after it if it is a member's name.

@@ -60,15 +60,36 @@ func (v *redactor) history(h *History) {
 // taskConfigs also masks the secrets that a connector has copied into settings of its own choice.
 func (v *redactor) taskConfigs(tasks *[]taskConfig) {
 	connector := v.r.vars["connector"]
-	own := v.stored(connector)
-	passwords := v.plugins.Passwords(v.ctx, own)
-	for _, t := range *tasks {
+	mask := v.mask(connector)
+	if v.r.may(access.Editor, connector) {
+		v.noteSecrets(connector, mask.Settings)
+		return
+	}
+	for i, t := range *tasks {
 		for key, value := range t.Config {
-			if own[key] != value {
-				value = v.withoutSecrets(connector, value)
+			if mask.Settings[key] != value {
+				t.Config[key] = mask.Content(value)
 			}
-			t.Config[key] = redact.Value(key, value, passwords[key])
 		}
+		(*tasks)[i].Config = mask.Config(t.Config)
+	}
+}
+
+// position masks a partition and an offset of the connector in the path, whatever the user's role.
+func (v *redactor) position(partition, offset *json.RawMessage) {
+	mask := v.mask(v.r.vars["connector"])
+	*partition, *offset = mapStrings(*partition, mask.Text), mask.Offset(*offset)
+}
+
+func (v *redactor) offsets(o *Offsets) {
+	for i := range o.Offsets {
+		v.position(&o.Offsets[i].Partition, &o.Offsets[i].Offset)
+	}
+}
+
+func (v *redactor) accounts(a *Audit) {
+	for i := range a.Partitions {
+		v.position(&a.Partitions[i].Partition, &a.Partitions[i].Offset)
 	}
 }
 
@@ -125,13 +146,15 @@ func (v *redactor) report(connector string, t *cluster.TaskReport) {
 	v.findings(connector, t.Risks, nil)
 	if t.Capture != nil {
 		for i := range t.Capture.Warnings {
-			t.Capture.Warnings[i].Message = v.withoutSecrets(connector, t.Capture.Warnings[i].Message)
+			w := &t.Capture.Warnings[i]
+			w.Setting, w.Message = v.settingName(connector, w.Setting), v.withoutSecrets(connector, w.Message)
 		}
 	}
 }
 
 func (v *redactor) failure(connector string, f *cluster.FailureReport) {
 	f.Message, f.Record = v.errorText(connector, f.Message), v.withoutSecrets(connector, f.Record)
+	f.Setting = v.settingName(connector, f.Setting)
 	if !v.r.may(access.Operator, connector) {
 		f.Sample = ""
 	}
@@ -164,7 +187,9 @@ func (v *redactor) explanation(e *cluster.Explanation) {
 	}
 	v.findings(e.Name, e.Findings, e.Dismissals)
 	for i := range e.Warnings {
-		e.Warnings[i].Message = v.withoutSecrets(e.Name, e.Warnings[i].Message)
+		w := &e.Warnings[i]
+		w.Message = v.withoutSecrets(e.Name, w.Message)
+		w.Setting, w.Suggestion = v.settingName(e.Name, w.Setting), v.settingName(e.Name, w.Suggestion)
 	}
 	for i := range e.Notes {
 		e.Notes[i] = v.withoutSecrets(e.Name, e.Notes[i])
@@ -188,11 +213,41 @@ func withholdQuote(text, quoted *string, cause advice.Cause) {
 
 func (v *redactor) cures(connector string, cures []advice.Cure) {
 	for i := range cures {
-		cures[i].Text = v.withoutSecrets(connector, cures[i].Text)
-		for key, value := range cures[i].Settings {
-			cures[i].Settings[key] = v.withoutSecrets(connector, value)
-		}
+		v.cure(connector, &cures[i])
 	}
+}
+
+// cure masks the proposed settings as if they were stored.
+func (v *redactor) cure(connector string, c *advice.Cure) {
+	if v.r.may(access.Editor, connector) {
+		return
+	}
+	mask := v.mask(connector)
+	c.Text, c.Edit, c.Unset = mask.Text(c.Text), maskNames(c.Edit), maskNames(c.Unset)
+	if len(c.Settings) > 0 {
+		cured := make(map[string]string)
+		maps.Copy(cured, mask.Settings)
+		for name, value := range c.Settings {
+			cured[name], c.Settings[name] = value, mask.Content(value)
+		}
+		c.Settings = v.plugins.Mask(v.ctx, cured).Config(c.Settings)
+	}
+}
+
+// maskNames masks the names of settings in place, and returns them.
+func maskNames(names []string) []string {
+	for i := range names {
+		names[i] = redact.Name(names[i])
+	}
+	return names
+}
+
+// settingName returns the name of a setting, and masks a secret in it for users other than editors.
+func (v *redactor) settingName(connector, name string) string {
+	if v.r.may(access.Editor, connector) {
+		return name
+	}
+	return redact.Name(name)
 }
 
 func (v *redactor) letters(page *cluster.Letters) {
@@ -200,7 +255,7 @@ func (v *redactor) letters(page *cluster.Letters) {
 		l := &page.Letters[i]
 		l.Message = v.withoutSecrets(page.Name, l.Message)
 		if l.Record != nil {
-			v.allStrings(&l.Record.SourcePartition)
+			v.position(&l.Record.SourcePartition, &l.Record.SourceOffset)
 		}
 	}
 }
@@ -248,3 +303,6 @@ func (v *redactor) logLine(l *telemetry.LogLine) bool {
 	}
 	return true
 }
+
+// IsMasked reports whether the offset comes from a masked response. Such an offset must not be stored.
+func (o Offset) IsMasked() bool { return redact.IsMasked(string(o.Partition) + string(o.Offset)) }

@@ -26,7 +26,7 @@ func redactAs[T any](t *testing.T, grants string, value any, apply func(*redacto
 		t.Fatal(err)
 	}
 	herder := &storingHerder{configs: map[string]map[string]string{"a": {"pin": "s3cret"}}}
-	h := redacted(&redaction{herderOf(herder), fakePlugins{}},
+	h := redacted(&redaction{herder: herderOf(herder), plugins: fakePlugins{}},
 		func(w http.ResponseWriter, _ *request) { writeJSON(w, http.StatusOK, value) }, apply)
 	w := httptest.NewRecorder()
 	h(w, &request{Request: r.WithContext(context.WithValue(r.Context(), callerKey{}, caller{principal: p}))})

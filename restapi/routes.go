@@ -30,7 +30,7 @@ type api struct {
 // other nodes.
 func newAPI(serving context.Context, o Options, sign *signer, forward *forwarder) *api {
 	run := &runner{timeout: o.RequestTimeout, forward: forward}
-	redaction := &redaction{herder: o.Herder, plugins: o.Plugins}
+	redaction := &redaction{herder: o.Herder, plugins: o.Plugins, audits: o.Audit != nil}
 	watch := &watchAPI{runner: run, watch: o.Watch, redaction: redaction, clustered: o.Nodes != nil, serving: serving}
 	guard := newConfigGuard(o)
 	return &api{
@@ -76,10 +76,10 @@ func (a *api) routes() []route {
 			mGet:  anyViewer(redactList(hide, a.herder.list)),
 			mPost: filtered(access.Editor, guard.create(a.herder.create))}},
 		{pattern: "/connectors/{connector}", methods: endpoints{
-			mGet:    viewer(redacted(hide, a.herder.info, (*redactor).info)),
+			mGet:    viewer(auditExport(configs(hide, a.herder.info, (*redactor).info))),
 			mDelete: editor(guard.record(a.herder.remove))}},
 		{pattern: "/connectors/{connector}/config", body: []string{mPut, mPatch}, methods: endpoints{
-			mGet:   viewer(redacted(hide, a.herder.config, (*redactor).ownConfig)),
+			mGet:   viewer(configs(hide, a.herder.config, (*redactor).ownConfig)),
 			mPut:   editor(guard.put(a.herder.putConfig)),
 			mPatch: editor(guard.patch(a.herder.patchConfig))}},
 		get("/connectors/{connector}/status", viewer(redacted(hide, a.herder.status, (*redactor).status))),
@@ -88,7 +88,7 @@ func (a *api) routes() []route {
 		put("/connectors/{connector}/pause", operator(a.herder.pause)),
 		put("/connectors/{connector}/resume", operator(a.herder.resume)),
 		{pattern: "/connectors/{connector}/tasks", body: []string{mPost}, methods: endpoints{
-			mGet:  viewer(redacted(hide, a.herder.tasks, (*redactor).taskConfigs)),
+			mGet:  viewer(configs(hide, a.herder.tasks, (*redactor).taskConfigs)),
 			mPost: admin(a.cluster.internalTasks)}},
 		put("/connectors/{connector}/fence", admin(a.cluster.internalFence)),
 		get("/connectors/{connector}/tasks/{task:int}/status",
@@ -96,7 +96,7 @@ func (a *api) routes() []route {
 		post("/connectors/{connector}/tasks/{task:int}/restart", operator(a.herder.restartTask)),
 		get("/connectors/{connector}/topics", viewer(a.herder.topics)),
 		get("/connectors/{connector}/lag", viewer(a.watch.lag)),
-		get("/connectors/{connector}/audit", viewer(redacted(hide, a.watch.audit, (*redactor).allStrings))),
+		get("/connectors/{connector}/audit", viewer(redacted(hide, a.watch.audit, (*redactor).accounts))),
 		get("/connectors/{connector}/events", viewer(redacted(hide, a.watch.events, (*redactor).events))),
 		get("/connectors/{connector}/explain", viewer(redacted(hide, a.watch.explain, (*redactor).explanation))),
 		{pattern: "/connectors/{connector}/findings", body: []string{mPost}, methods: endpoints{
@@ -104,7 +104,7 @@ func (a *api) routes() []route {
 			mPost: editor(recordBody(a.watch.importFindings))}},
 		{pattern: "/connectors/{connector}/findings/dismiss", body: []string{mPost},
 			methods: endpoints{mPost: operator(recordBody(redacted(hide, a.watch.dismiss, (*redactor).ownFindings)))}},
-		get("/connectors/{connector}/tap", records(redacted(hide, a.watch.tap, (*redactor).allStrings))),
+		get("/connectors/{connector}/tap", records(redacted(hide, hide.auditTap(a.watch.tap), (*redactor).allStrings))),
 		get("/connectors/{connector}/dlq",
 			records(revealing(auditlog.Records, redacted(hide, a.watch.letters, (*redactor).letters)))),
 		{pattern: "/connectors/{connector}/dlq/replay", body: []string{mPost},
@@ -117,11 +117,11 @@ func (a *api) routes() []route {
 			mGet: editor(a.herder.remainders), mDelete: editor(a.herder.remainders)}},
 		put("/connectors/{connector}/topics/reset", editor(a.herder.resetTopics)),
 		{pattern: "/connectors/{connector}/offsets", body: []string{mPatch}, methods: endpoints{
-			mGet:    viewer(redacted(hide, a.herder.offsets, (*redactor).allStrings)),
-			mPatch:  editor(recordBody(a.herder.alterOffsets)),
+			mGet:    viewer(redacted(hide, a.herder.offsets, (*redactor).offsets)),
+			mPatch:  editor(hide.recordOffsets(guard.offsets(a.herder.alterOffsets))),
 			mDelete: editor(a.herder.resetOffsets)}},
 		get("/connectors/{connector}/series", viewer(a.watch.series)),
-		get("/connectors/{connector}/history", viewer(redacted(hide, a.watch.history, (*redactor).history))),
+		get("/connectors/{connector}/history", viewer(configs(hide, a.watch.history, (*redactor).history))),
 		get("/series", anyViewer(a.watch.sparklines)),
 		get("/flow", anyViewer(a.watch.flow)),
 		get("/cluster/instances", admin(a.ownInstances)),

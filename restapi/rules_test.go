@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/cluster/auditlog"
+	"github.com/troupeio/troupe/internal/redact"
 	"github.com/troupeio/troupe/restapi/access"
 	"github.com/troupeio/troupe/restapi/users"
 )
@@ -102,8 +103,13 @@ func passwordFile(t *testing.T, text string) *users.PasswordFile {
 	return f
 }
 
-func (fakePlugins) Passwords(context.Context, map[string]string) map[string]bool {
-	return map[string]bool{"pin": true}
+func (fakePlugins) Mask(_ context.Context, config map[string]string) *redact.Mask {
+	return &redact.Mask{Settings: config, OffsetMembers: []string{"lsn"}, Classify: func(name string) redact.Class {
+		if name == "pin" {
+			return redact.Password
+		}
+		return redact.Plain
+	}}
 }
 
 func (fakePlugins) Resolve(_ context.Context, config map[string]string) (map[string]string, error) {

@@ -9,6 +9,7 @@ import (
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/finding"
+	"github.com/troupeio/troupe/internal/redact"
 )
 
 // formerTasksTime is how long after a change of the configuration the former tasks may still report a loss.
@@ -56,7 +57,7 @@ func (f *Facts) corrected(loss finding.Entry) []string {
 	return slices.DeleteFunc(slices.Clone(loss.Cure.Edit), func(key string) bool {
 		return f.lastEvent(func(e *cluster.Event) bool {
 			return e.What == "changed" && e.At.After(loss.First) && e.At.Add(formerTasksTime).After(loss.Last) &&
-				slices.Contains(strings.Split(e.Text, ", "), key)
+				slices.Contains(strings.Split(e.Text, ", "), redact.Name(key))
 		}) == nil
 	})
 }

@@ -39,8 +39,8 @@ type Catalog struct {
 	// Stored returns the cluster's configurations, or nil if ctx ends before they are read. It is nil without a cluster.
 	Stored func(ctx context.Context) Configs
 
-	passwords sync.Map // the cache of declaredPasswords
-	offline   bool     // there is no worker: its files and the connector's system are out of reach
+	declared sync.Map // the cache of declarationsOf
+	offline  bool     // there is no worker: its files and the connector's system are out of reach
 }
 
 // toolsPackage has the connectors that Kafka tests itself with. They answer to their

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/redact"
 )
 
 // Event is something that has happened to a connector.
@@ -165,21 +166,21 @@ func firstLine(text string) string {
 	return text
 }
 
-// differing names the settings that two configurations have otherwise.
+// differing returns the masked names of the settings that differ between two configurations.
 func differing(old, now map[string]string) string {
 	var out []string
 	for k, v := range now {
 		if was, ok := old[k]; !ok || was != v {
-			out = append(out, k)
+			out = append(out, redact.Name(k))
 		}
 	}
 	for k := range old {
 		if _, ok := now[k]; !ok {
-			out = append(out, k)
+			out = append(out, redact.Name(k))
 		}
 	}
 	slices.Sort(out)
-	return strings.Join(out, ", ")
+	return strings.Join(slices.Compact(out), ", ")
 }
 
 // status notes a state that was read, or set where nothing is read.

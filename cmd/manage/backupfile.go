@@ -89,7 +89,7 @@ func (k *savedConnector) check() error {
 // checkUnmasked fails for a configuration whose secrets the worker has masked.
 func checkUnmasked(config map[string]string) error {
 	for _, key := range slices.Sorted(maps.Keys(config)) {
-		if redact.IsMasked(config[key]) {
+		if redact.IsMasked(key + config[key]) {
 			return fmt.Errorf("the value of %s is masked; reading it needs the editor role", key)
 		}
 	}

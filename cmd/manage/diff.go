@@ -137,7 +137,7 @@ func settingChanges(old, new map[string]string, passwords map[string]bool) (line
 		if before == after {
 			after += " (the secret differs)"
 		}
-		lines = append(lines, key+"  "+before+" -> "+after)
+		lines = append(lines, redact.Name(key)+"  "+before+" -> "+after)
 	}
 	return lines
 }

@@ -104,7 +104,7 @@ func warnIfPartial(ctx context.Context, c *call) {
 
 func saveConnector(ctx context.Context, c *call, name string) (k savedConnector, err error) {
 	var info restapi.ConnectorInfo
-	if err := c.get(ctx, at(name), &info); err != nil {
+	if err := c.get(ctx, at(name)+"?export=true", &info); err != nil {
 		return k, err
 	}
 	if err := checkUnmasked(info.Config); err != nil {
@@ -123,6 +123,9 @@ func saveConnector(ctx context.Context, c *call, name string) (k savedConnector,
 		return k, fmt.Errorf("reading its offsets: %w", err)
 	}
 	k.Offsets = append([]restapi.Offset{}, offsetSetOf(offsets).replacing(nil).Offsets...)
+	if slices.ContainsFunc(k.Offsets, restapi.Offset.IsMasked) {
+		return k, errors.New("its offsets are masked; reading them needs the editor role")
+	}
 	return k, nil
 }
 

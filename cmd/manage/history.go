@@ -75,7 +75,7 @@ func history(ctx context.Context, c *call) error {
 	}
 	t = &table{head: []string{"SETTING", "VALUE"}, values: r, names: slices.Sorted(maps.Keys(r.Config))}
 	for _, key := range t.names {
-		t.add(key, r.Config[key])
+		t.add(redact.Name(key), r.Config[key])
 	}
 	return c.print(t)
 }
@@ -95,7 +95,7 @@ func describeRevision(revisions []restapi.Revision) string {
 	if len(changed) == 0 && checkUnmasked(r.Config) != nil { // masked values look equal
 		return "changed a secret"
 	}
-	return "changed " + strings.Join(changed, ", ")
+	return "changed " + redact.Names(strings.Join(changed, ", "))
 }
 
 // maskRevisions hides the secrets of all configurations. It asks for the settings of type PASSWORD by class alone,

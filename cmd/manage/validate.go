@@ -87,7 +87,7 @@ func reviewConfig(ctx context.Context, c *call, config map[string]string) (r rev
 		c.filter.learn(c.passwords(ctx, config), config)
 	}
 	for _, key := range slices.Sorted(maps.Keys(config)) {
-		if redact.IsMasked(config[key]) { // it was copied from the output of diff or history
+		if redact.IsMasked(key + config[key]) { // it was copied from the output of diff or history
 			r.errors = append(r.errors, key+"  it contains "+redact.Hidden+"; supply the secret, or a reference to it")
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/connectors/internal/oncefile"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // SourceConnector plans one task, whatever tasks.max says: a file has one reader.
@@ -114,4 +115,11 @@ func (c *SinkConnector) AlterSinkOffsets(_ context.Context, config map[string]st
 // ResetSinkOffsets forgets the offsets that are kept beside the file, if they are.
 func (c *SinkConnector) ResetSinkOffsets(_ context.Context, config map[string]string) error {
 	return oncefile.Reset(config[fileKey], config)
+}
+
+var _ contract.PublicOffsets = (*SourceConnector)(nil)
+
+// PublicOffsetMembers implements [contract.PublicOffsets].
+func (*SourceConnector) PublicOffsetMembers() []string {
+	return []string{positionField}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // nameKey is the setting in which every connector has its name.
@@ -117,4 +118,11 @@ func taskNumber(config map[string]string, key string) (int, error) {
 		return 0, connectors.ConfigError("Invalid value %s for configuration %s: Not a number of type INT", config[key], key)
 	}
 	return n, nil
+}
+
+var _ contract.PublicOffsets = (*Connector)(nil)
+
+// PublicOffsetMembers implements [contract.PublicOffsets].
+func (*Connector) PublicOffsetMembers() []string {
+	return []string{seqField}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // Settings of Kafka's verifiable connectors.
@@ -219,3 +220,10 @@ func (t *verifiableSink) Flush(context.Context, map[connectors.TopicPartition]in
 }
 
 func (t *verifiableSink) Stop(context.Context) error { return nil }
+
+var _ contract.PublicOffsets = (*numberedConnector)(nil)
+
+// PublicOffsetMembers implements [contract.PublicOffsets].
+func (*numberedConnector) PublicOffsetMembers() []string {
+	return []string{seqnoField}
+}

@@ -83,6 +83,9 @@ type Placement struct {
 	Weight         float64 // 0 if it is not set
 }
 
+// Declares reports whether name is a setting of every source or of every sink.
+func Declares(name string) bool { return definition().Key(name) != nil }
+
 // definition declares every setting of sources and sinks. It is never modified.
 var definition = sync.OnceValue(func() *configdef.Def {
 	// Validation responses do not list these keys, so they have no documentation.

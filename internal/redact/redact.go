@@ -1,5 +1,7 @@
-// Package redact hides secrets and control characters in text that people read. The commands, the REST interface and
-// the audit log share its rule. The web UI has a copy, which its tests check against testdata/values.json.
+// Package redact hides secrets and control characters in text that people read. A [Mask] serves readers who must not
+// learn secrets, and shows only values that are known to be safe. [Value] and [Text] hide recognizable secrets from the
+// screens of users who may read them. The web UI has a copy of those two, which its tests check against
+// testdata/values.json.
 package redact
 
 import (
@@ -12,6 +14,9 @@ import (
 
 // Hidden replaces a secret.
 const Hidden = "[hidden]"
+
+// Withheld replaces a text that may quote a record.
+const Withheld = "[hidden: needs the operator role]"
 
 // The patterns ignore case, and are valid in JavaScript too.
 const (
@@ -132,8 +137,12 @@ func Secrets(config map[string]string, passwords map[string]bool) []string {
 		}
 		replaceEmbedded(value, add)
 	}
-	slices.SortFunc(out, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) })
-	return slices.Compact(out)
+	return longestFirst(out)
+}
+
+func longestFirst(secrets []string) []string {
+	slices.SortFunc(secrets, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) })
+	return slices.Compact(secrets)
 }
 
 // Remove hides every occurrence of the secrets in text.

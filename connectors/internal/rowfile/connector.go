@@ -190,3 +190,10 @@ func (c *Connector) AlterOffsets(_ context.Context, _ map[string]string, offsets
 	}
 	return true, nil
 }
+
+var _ contract.PublicOffsets = (*Connector)(nil)
+
+// PublicOffsetMembers implements [contract.PublicOffsets].
+func (*Connector) PublicOffsetMembers() []string {
+	return []string{positionField, rowField, checksumsField}
+}

@@ -102,8 +102,8 @@ func headers(v *configdef.Values) http.Header {
 func secrets(v *configdef.Values) []string {
 	const shortestCredential = 8
 	config := map[string]string{urlSetting: v.String(urlSetting), tokenURLSetting: v.String(tokenURLSetting)}
-	passwords := map[string]bool{}
-	add := func(name, secret string) { config[name], passwords[name] = secret, true }
+	classes := map[string]redact.Class{urlSetting: redact.Plain, tokenURLSetting: redact.Plain}
+	add := func(name, secret string) { config[name], classes[name] = secret, redact.Password }
 	add(authHeaderSetting, v.Password(authHeaderSetting).Reveal())
 	add(clientSecretSetting, v.Password(clientSecretSetting).Reveal())
 	for name, values := range headers(v) {
@@ -114,7 +114,8 @@ func secrets(v *configdef.Values) []string {
 			}
 		}
 	}
-	return redact.Secrets(config, passwords)
+	mask := redact.Mask{Settings: config, Classify: func(name string) redact.Class { return classes[name] }}
+	return mask.Secrets()
 }
 
 // usesTLS reports whether the stores are needed. Otherwise a broken default store must not matter.

@@ -91,3 +91,10 @@ func (*connector) ExactlyOnceSupport(map[string]string) bool { return true }
 
 // CanDefineTransactionBoundaries implements [connectors.ExactlyOnceSupport].
 func (*connector) CanDefineTransactionBoundaries(map[string]string) bool { return false }
+
+var _ contract.PublicOffsets = (*connector)(nil)
+
+// PublicOffsetMembers implements [contract.PublicOffsets]. An object's name can contain fields of its records.
+func (*connector) PublicOffsetMembers() []string {
+	return []string{nextMember, "startOffset", "records", "done", "floor", "older", "modified"}
+}
