@@ -12,8 +12,8 @@ var accessKeys = []configdef.Key{
 		Doc: "With roles on, the config provider references that editors may use, such as " +
 			"`file:/etc/troupe/secrets/`. `{connector}` stands for the connector's name. Admins may use any reference."},
 	{Name: "audit.log.file", Type: configdef.String, Importance: configdef.Medium, Group: "Troupe", Order: 62,
-		Doc: "The file to which the worker appends a line of JSON for each write request and each refusal."},
+		Doc: "The file to which the worker appends a line of JSON for each write, refusal and sensitive read."},
 	{Name: "audit.log.topic", Type: configdef.String, Importance: configdef.Medium, Group: "Troupe", Order: 63,
-		Doc: "The topic that receives a record for each write request and each refusal. The worker creates it " +
+		Doc: "The topic that receives a record for each write, refusal and sensitive read. The worker creates it " +
 			"if it is missing."},
 }
