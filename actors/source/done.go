@@ -40,7 +40,7 @@ func (r *sourceRun) finished(task connectors.SourceTask) (done bool, err error) 
 
 // flush waits until Kafka has all polled records and their offsets are stored. It pauses between two commits, and
 // reports false if ctx has ended first.
-func (r *sourceRun) flush(ctx context.Context, pause time.Duration) bool {
+func flush(ctx context.Context, r *sourceRun, pause time.Duration) bool {
 	select {
 	case <-ctx.Done():
 		return false
@@ -58,7 +58,7 @@ func (r *sourceRun) flush(ctx context.Context, pause time.Duration) bool {
 // offsets are stored, says so, and then for the end of the task.
 func (r *sourceRun) rest() {
 	r.sendBoundary(commitHere)
-	if !r.flush(r.run.ReadContext(), r.FlushInterval) {
+	if !flush(r.run.ReadContext(), r, r.FlushInterval) {
 		return
 	}
 	r.Done.SourceDone(r.ID, true)

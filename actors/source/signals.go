@@ -103,7 +103,7 @@ func callHandler(ctx context.Context, r *sourceRun, handle capture.Handler, s ca
 
 // FlushPolled implements [contract.Flusher].
 func (c sourceContext) FlushPolled(ctx context.Context) error {
-	c.r.flush(ctx, pollBackoff.Initial)
+	flush(ctx, c.r, pollBackoff.Initial)
 	return ctx.Err()
 }
 
