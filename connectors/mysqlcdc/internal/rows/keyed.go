@@ -3,34 +3,54 @@ package rows
 import (
 	"context"
 	"encoding/hex"
+	"log/slog"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/cdc"
 	"github.com/troupeio/troupe/connectors/internal/cdc/snapshot"
 	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/catalog"
 	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/column"
 	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/ddl"
+	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/history"
 	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/server"
 )
 
 var _ snapshot.KeyedScan = (*scan)(nil)
 
-// ConnectDetached opens a connection whose views cannot be compared with a stream. It uses no schema history.
+// ConnectDetached opens a connection whose views cannot be compared with a stream.
 func ConnectDetached(ctx context.Context, r *cdc.Run, srv *server.Server) (snapshot.Conn, error) {
 	described, err := catalog.ReadServer(ctx, srv.DB())
 	if err != nil {
 		return nil, srv.Classify(err)
 	}
-	c, err := catalog.New(catalog.Config{Settings: r.Settings, Log: r.Log}, described)
+	store, err := history.Open(r.Settings.Raw, logContext{log: r.Log})
 	if err != nil {
 		return nil, err
 	}
+	defer func() { _ = store.Close() }() // it is only read
+	c, err := catalog.New(catalog.Config{Settings: r.Settings, Log: r.Log, History: store}, described)
+	if err != nil {
+		return nil, err
+	}
+	// The history adds only declared types, such as BOOLEAN. One that needs the task's connection to Kafka cannot be
+	// read, and the server's types then apply.
+	_, _ = c.Recover(ctx, func(map[string]any) bool { return true })
 	return (&database{run: r, server: srv, catalog: c}).Connect(ctx)
 }
+
+// logContext stands in for a task's context, of which a history uses only the log.
+type logContext struct {
+	connectors.Context
+	log *slog.Logger
+}
+
+func (c logContext) Log() *slog.Logger { return c.log }
 
 func (s *scan) Only(keys []snapshot.Key) (snapshot.Scan, error) {
 	terms := make([]string, len(keys))
@@ -59,6 +79,10 @@ func (s *scan) KeyRow(k snapshot.Key) ([]data.Value, error) {
 		switch s.keys[n].class() {
 		case characters:
 			cell.Kind = column.Bytes
+		case number:
+			if c := s.table.Def.Columns[s.order.Columns[n]]; printsRounded(c) {
+				cell = column.Cell{Kind: column.Float, Float: storedDouble(value, s.keys[n].scale)}
+			}
 		case ordinal:
 			bits, err := strconv.ParseUint(string(value), 10, 64)
 			if err != nil {
@@ -69,6 +93,13 @@ func (s *scan) KeyRow(k snapshot.Key) ([]data.Value, error) {
 		cells[s.order.Columns[n]] = cell
 	}
 	return s.table.Row(new(cdc.Arena), cells)
+}
+
+// storedDouble returns the value of a DOUBLE(M,D) that prints as text. The server rounds only the fraction.
+func storedDouble(text []byte, scale int) float64 {
+	f, _ := strconv.ParseFloat(string(text), 64) // literals has checked it
+	whole, unit := math.Floor(f), math.Pow10(scale)
+	return whole + math.RoundToEven((f-whole)*unit)/unit
 }
 
 func (s *scan) KeyOf(values []string) (key snapshot.Key) {
