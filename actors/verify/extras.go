@@ -1,0 +1,285 @@
+package verify
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/troupeio/troupe/actors/pipeline"
+	"github.com/troupeio/troupe/internal/rowcheck"
+)
+
+// extraBatch is the most candidates for extra rows that one listing confirms.
+const extraBatch = 50_000
+
+// survey lists a scanned target, which is done unless it has unexplained rows. Those wait for [run.findExtras],
+// because a later table may be routed to the same target.
+func (r *run) survey(ctx context.Context, g *target) error {
+	if !g.named {
+		g.done, g.ExtrasSkipped = true, "no record shows the name of the target"
+		return nil
+	}
+	info := r.Sink.Checker.Target(g.Name)
+	g.Rounded, g.ValuesSkipped = slices.Clone(info.Rounded), info.ExistenceOnly
+	if err := r.findCollisions(ctx, g); err != nil {
+		return err
+	}
+	r.doing("listing the rows of " + g.Name)
+	err := persist(ctx, func() error {
+		g.listed = r.spill.newSet()
+		return r.Sink.Checker.Rows(ctx, g.Name, func(id rowcheck.RowID) error { g.listed.add(id); return nil })
+	})
+	if err != nil {
+		return err
+	}
+	_, unexplained := g.unexplained(0, 0)
+	if unexplained > 0 {
+		if err := r.follow(ctx); err != nil {
+			return err
+		}
+		_, unexplained = g.unexplained(0, 0)
+	}
+	if g.keepsDeleted() {
+		g.Counts[Kept], unexplained = unexplained, 0
+	}
+	g.done = unexplained == 0 && r.spill.err == nil
+	if result := g.result(StateRunning); result.State == StateEqual {
+		r.Completed(result)
+	}
+	return r.spill.err
+}
+
+// unexplained counts the listed rows, from a hash on, that neither a scan nor a record explains. It also returns the
+// first hashes, up to limit.
+func (g *target) unexplained(from uint64, limit int) (first []uint64, n int64) {
+	for hash := range g.listed.without(g.seen, g.touched) {
+		if hash < from {
+			continue
+		}
+		if n++; len(first) < limit {
+			first = append(first, hash)
+		}
+	}
+	return first, n
+}
+
+// follow adds the rows of the records that have arrived since its last call to the touched sets.
+func (r *run) follow(ctx context.Context) (err error) {
+	r.followed, err = r.readSince(ctx, r.followed, func(o *outcome) {
+		if g := r.targets[o.Target]; g != nil && o.ID != "" {
+			g.touched.add(o.ID)
+		}
+	})
+	return err
+}
+
+// findExtras classifies the unexplained rows of all targets.
+func (r *run) findExtras(ctx context.Context) error {
+	foreign, err := r.foreignTargets(ctx)
+	if err != nil {
+		return err
+	}
+	shared := sync.OnceValue(func() map[string]bool { return r.Shared(ctx) })
+	for _, g := range r.sortedTargets() {
+		switch {
+		case g.listed == nil || !g.scanned():
+			continue
+		case foreign[g.Name] || slices.ContainsFunc(g.Topics, func(topic string) bool { return r.Foreign[topic] }):
+			g.ExtrasSkipped = "the target also receives records that do not come from the compared tables"
+		case g.done:
+		case shared()[g.Name]:
+			g.ExtrasSkipped = "another sink also writes to the target"
+		default:
+			if err := r.recordExtras(ctx, g); err != nil {
+				return err
+			}
+		}
+		g.done = true
+	}
+	return nil
+}
+
+// foreignTargets returns the targets of the topics that belong to no verifiable table, and notes these topics.
+func (r *run) foreignTargets(ctx context.Context) (map[string]bool, error) {
+	topics := r.settled.topics()
+	maps.DeleteFunc(topics, func(topic string, _ bool) bool { return r.covered[topic] })
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	if len(r.Tables) == 0 {
+		r.report.Notes = append(r.report.Notes, "These topics belong to no compared table: "+
+			strings.Join(slices.Sorted(maps.Keys(topics)), ", ")+".")
+	}
+	return r.Sink.Targets(ctx, func(topic string) bool { return topics[topic] })
+}
+
+// Targets returns the targets of the latest records of the selected topics.
+func (s *Sink) Targets(ctx context.Context, selected func(topic string) bool) (map[string]bool, error) {
+	ends, err := s.Log.Ends(ctx)
+	if err != nil {
+		return nil, err
+	}
+	from, targets := maps.Clone(ends), map[string]bool{}
+	for tp, end := range ends {
+		if selected(tp.Topic) {
+			from[tp] = max(0, end-sampleRows)
+		}
+	}
+	return targets, s.Log.Read(ctx, from, ends, func(raws []pipeline.Raw) error {
+		outcomes, err := s.checkRaw(ctx, raws, s.Ignore)
+		for i := range outcomes {
+			targets[outcomes[i].Target] = true
+		}
+		return err
+	})
+}
+
+func (r *run) recordExtras(ctx context.Context, g *target) error {
+	for from, confirmed := uint64(0), int64(0); ; {
+		candidates, n := g.unexplained(from, extraBatch)
+		if n == 0 {
+			return r.spill.err
+		}
+		ids, err := r.confirmExtras(ctx, g, candidates)
+		if err != nil {
+			return err
+		}
+		confirmed += int64(len(ids))
+		later := n - int64(len(candidates))
+		for chunk := range slices.Chunk(ids, chunkRows) {
+			rows, err := r.identify(ctx, g, chunk)
+			if err != nil {
+				return err
+			}
+			for _, w := range rows {
+				if w.Obstacle == "" && !r.Force && (confirmed+later)*10 > g.listed.size {
+					w.Obstacle = NeedsForce
+				}
+			}
+			if err := r.record(ctx, rows); err != nil {
+				return err
+			}
+		}
+		if from = candidates[len(candidates)-1] + 1; later == 0 {
+			return nil
+		}
+	}
+}
+
+// confirmExtras returns the ids of the candidates that are extra.
+//
+// The order of its steps is the proof. After the settle, the copy lacks every row that was deleted before the scan
+// reached it. A listed row that was inserted or replayed since has a record, which is read after the listing.
+func (r *run) confirmExtras(ctx context.Context, g *target, candidates []uint64) (ids []rowcheck.RowID, err error) {
+	for range rounds {
+		if err := r.settle(ctx); err != nil {
+			return nil, err
+		}
+		r.doing("listing the rows of " + g.Name)
+		err := persist(ctx, func() error {
+			ids = nil
+			return r.Sink.Checker.Rows(ctx, g.Name, func(id rowcheck.RowID) error {
+				if hasHash(candidates, id) {
+					ids = append(ids, id)
+				}
+				return nil
+			})
+		})
+		if err != nil {
+			return nil, err
+		}
+		if err := r.follow(ctx); err != nil {
+			return nil, err
+		}
+		if rewound, err := r.rewound(ctx); err != nil {
+			return nil, err
+		} else if !rewound {
+			left, _ := g.unexplained(candidates[0], len(candidates))
+			return slices.DeleteFunc(ids, func(id rowcheck.RowID) bool { return !hasHash(left, id) }), r.spill.err
+		}
+	}
+	return nil, rowcheck.Refuse("the sink's offsets keep going back")
+}
+
+func hasHash(sorted []uint64, id rowcheck.RowID) bool {
+	_, found := slices.BinarySearch(sorted, hashOf(id))
+	return found
+}
+
+// identify returns the rows for the ids of extra rows, with their source keys where these can be proven.
+func (r *run) identify(ctx context.Context, g *target, ids []rowcheck.RowID) (rows []*row, err error) {
+	columns := r.Sink.Checker.Target(g.Name).KeyColumns
+	for _, id := range ids {
+		key := describeKey(columns, strings.Join(r.Sink.Checker.Values(g.Name, id), ","))
+		rows = append(rows, &row{target: g, id: id, unwanted: true, Row: Row{Target: g.Name, Result: Extra,
+			Key: key, Obstacle: "no deletion in the source is known to reach this row"}})
+	}
+	for _, t := range g.tables {
+		if err := r.proveKeys(ctx, t, columns, where(rows, func(w *row) bool { return w.table == nil })); err != nil {
+			return nil, err
+		}
+	}
+	found, err := lookUp(ctx, where(rows, func(w *row) bool { return w.table != nil }))
+	if err != nil {
+		return nil, err
+	}
+	// The source has some of these keys: the row was inserted just now, is unfit, or belongs elsewhere.
+	present := where(rows, func(w *row) bool { _, ok := found[w.sourceKey]; return ok })
+	current := copies(present)
+	_, err = r.classify(ctx, current, found)
+	for i, w := range present {
+		w.Obstacle = "the source has the row, but a transform filters it or sends it elsewhere"
+		if now := current[i]; now.Result == Unfit || now.Result != Filtered && now.place() == w.place() {
+			w.Result = gone
+		}
+	}
+	return rows, err
+}
+
+func copies(rows []*row) []*row {
+	out := make([]*row, len(rows))
+	for i, w := range rows {
+		out[i] = new(*w)
+	}
+	return out
+}
+
+// proveKeys guesses the source keys of extra rows, because transforms cannot be inverted. It accepts a key whose
+// deletion would remove the row.
+func (r *run) proveKeys(ctx context.Context, t *table, columns []string, rows []*row) error {
+	guesses := map[rowcheck.Key][]*row{}
+	for _, w := range rows {
+		if key, ok := t.guessKey(columns, r.Sink.Checker.Values(w.Target, w.id)); ok {
+			guesses[key] = append(guesses[key], w)
+		}
+	}
+	deletions, err := r.Sink.checkDeletions(ctx, t, slices.Collect(maps.Keys(guesses)))
+	for key, o := range deletions {
+		for _, w := range guesses[key] {
+			if o.Result == rowcheck.Removal && w.place() == (targetKey{o.Target, o.ID}) {
+				w.sourceKey, w.topic, w.kafkaKey = sourceKey{t, key}, o.topic, bytes.Clone(o.kafkaKey)
+				w.Table, w.Key, w.Obstacle = t.Name, t.describe(key), ""
+			}
+		}
+	}
+	return err
+}
+
+// guessKey matches a target's key columns with the table's by name, or else by position.
+func (t *table) guessKey(columns, values []string) (rowcheck.Key, bool) {
+	ordered := make([]string, len(t.keyColumns))
+	for i, name := range t.keyColumns {
+		at := slices.IndexFunc(columns, func(c string) bool { return strings.EqualFold(c, name) })
+		if at < 0 {
+			at = i
+		}
+		if at >= len(values) {
+			return "", false
+		}
+		ordered[i] = values[at]
+	}
+	return t.source.Reader.KeyOf(t.Name, ordered)
+}
