@@ -19,7 +19,7 @@ export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -tags=$(TAGS) -gcflags=al
 
 # The parts of `make proofs`, the shorter ones first.
 PROOFS := cross examples bench-quick golden-smt golden-debezium golden-converters databases keycloak packages seeds races bounds older-kafka partitions \
-  cdc-faults cdc-takeover cdc-large cdc-kills cdc-migrations s3-faults search-faults upgrade copy-applications storms kills pipeline brokers copies once-kills plugin-kills plugins chains iceberg fuzz chaos-cluster chaos
+  cdc-faults cdc-takeover cdc-large cdc-kills cdc-migrations verify s3-faults search-faults upgrade copy-applications storms kills pipeline brokers copies once-kills plugin-kills plugins chains iceberg fuzz chaos-cluster chaos
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 
 .PHONY: build run kafka-jars dist dist-deb test test-integration test-race proofs list-proofs $(PROOFS) servers mongodb postgresql-18 elasticsearch \
@@ -148,7 +148,7 @@ databases: build
 # ONLY=postgresql selects a server, here and in the next three targets.
 cdc-faults: build
 	@scripts/test-deps.sh older-mysql
-	$(PROOF) -v -skip '^Test(Takeover.*|ResumeFromEveryOffset|Large|Kills|Migrations)$$' -run '/($(ONLY))' ./cmd/e2e/cdc
+	$(PROOF) -v -skip '^Test(Takeover.*|ResumeFromEveryOffset|Large|Kills|Migrations|Verify.*)$$' -run '/($(ONLY))' ./cmd/e2e/cdc
 	$(PROOF) -skip '^Test(GoldenCDC|FilePastFourGigabytes)$$' ./connectors/mysqlcdc ./connectors/pgcdc
 
 # Debezium's jar and the native connectors take over from each other, and resume from each other's offsets.
@@ -179,6 +179,11 @@ cdc-kills: build
 # Random writes, migrations, filter changes and kills. Each table equals its topic, or a finding names it.
 cdc-migrations: build
 	TROUPE_CDC_ROUNDS=$${ROUNDS:-5} $(PROOF) -v -run '^TestMigrations$$/($(ONLY))' ./cmd/e2e/cdc
+
+# troupe verify in its model, with planted faults, through transforms, and RUNS=50 times under changes and kills.
+verify: build
+	$(PROOF) ./actors/verify
+	TROUPE_VERIFY_RUNS=$${RUNS:-50} $(PROOF) -v -run '^TestVerify' ./cmd/e2e/cdc
 
 # troupe copy of each schema in .cache/schemas, under writes, migrations and kills. ONLY=zabbix selects schemas.
 copy-applications: build servers

@@ -111,11 +111,12 @@ type RestartRequest struct {
 
 // Services are the interfaces that a running node offers to REST.
 type Services struct {
-	API     API
-	Watcher Watcher
-	Copier  Copier
-	Nodes   Nodes       // nil on a worker without a cluster
-	Keys    SessionKeys // nil on a worker without a cluster
+	API      API
+	Watcher  Watcher
+	Copier   Copier
+	Verifier Verifier
+	Nodes    Nodes       // nil on a worker without a cluster
+	Keys     SessionKeys // nil on a worker without a cluster
 }
 
 // API is what REST may ask of a herder. Methods may be called from any goroutine;

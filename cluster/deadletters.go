@@ -97,7 +97,7 @@ type DiscardResult struct {
 const letterOwnerSuffix = "\tdead letters"
 
 // LetterOwner returns the name under which the offset store records which of a connector's dead letters were
-// replayed or discarded.
+// replayed or discarded, and the results of troupe verify.
 func LetterOwner(connector string) string { return connector + letterOwnerSuffix }
 
 // IsLetterOwner reports whether a name in the offset store comes from [LetterOwner].

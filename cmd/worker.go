@@ -128,6 +128,7 @@ func (l *loaded) errorInSpan(err error) error {
 func (p *process) startREST(ctx context.Context, l loaded, alone bool, logs *telemetry.Logs) (worker, url string, err error) {
 	o := l.rest
 	o.Watch, o.Copier = p.gate.Watch, p.gate.Copier
+	o.Verifier = p.gate.Verifier
 	o.Herder, o.Plugins, o.Loggers, o.Log = p.gate.API, p.plugins, loggers{logs, &p.jars}, logs.Logger(telemetry.LogREST)
 	o.Logs = logs.Recent
 	o.AccessLog, o.ServerHeader = logs.Logger(telemetry.LogREST+".requests"), "Troupe/"+version

@@ -85,6 +85,12 @@ func (g *Gate) Copier(ctx context.Context) (cluster.Copier, error) {
 	return s.Copier, err
 }
 
+// Verifier is the [Options.Verifier] of a gate.
+func (g *Gate) Verifier(ctx context.Context) (cluster.Verifier, error) {
+	s, err := g.await(ctx)
+	return s.Verifier, err
+}
+
 // SessionKeys implements [cluster.SessionKeys]. It returns none while the gate is shut.
 func (g *Gate) SessionKeys() []store.SessionKey {
 	g.mu.Lock()

@@ -1138,6 +1138,91 @@ paths:
           $ref: '#/components/responses/Failure'
         '503':
           $ref: '#/components/responses/Unavailable'
+  /connectors/{connector}/verify:
+    parameters:
+    - $ref: '#/components/parameters/connector'
+    get:
+      operationId: getVerification
+      tags:
+      - connectors
+      summary: The current or last comparison of a sink's copy with its source
+      parameters:
+      - name: rows
+        in: query
+        description: Include `rows` and `error`. This needs the role operator on the sink and its sources, and is audited.
+        schema:
+          type: boolean
+      responses:
+        '200':
+          description: The progress or the result.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Verification'
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '404':
+          $ref: '#/components/responses/NotFound'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
+    post:
+      operationId: startVerification
+      tags:
+      - connectors
+      summary: Compare a sink's copy with its source, and optionally repair it
+      description: Needs the role operator on the sink and its sources, or editor for a repair. A pipeline that cannot be verified gets a 400 with the reason. The run replaces a scheduled one.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                tables: {type: array, items: {type: string}, description: Source tables or targets; by default all.}
+                repair: {type: boolean}
+                force: {type: boolean, description: Let the repair delete more than a tenth of a table.}
+      responses:
+        '202':
+          description: The run has started.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Verification'
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '404':
+          $ref: '#/components/responses/NotFound'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '409':
+          $ref: '#/components/responses/Conflict'
+        '415':
+          $ref: '#/components/responses/UnsupportedMediaType'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
+    delete:
+      operationId: cancelVerification
+      tags:
+      - connectors
+      summary: Cancel the comparison
+      responses:
+        '204':
+          description: No run is in progress.
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '404':
+          $ref: '#/components/responses/NotFound'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
   /connectors/{connector}/remainders:
     parameters:
     - $ref: '#/components/parameters/connector'
@@ -1934,6 +2019,44 @@ paths:
           $ref: '#/components/responses/BadRequest'
         '406':
           $ref: '#/components/responses/NotAcceptable'
+  /cluster/signals:
+    post:
+      operationId: deliverSignal
+      tags:
+      - internal
+      summary: Between the nodes of a cluster
+      description: A node that verifies a copy sends a signal to a source task on this node. Signed as POST of tasks.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                connector: {type: string}
+                task: {type: integer}
+                signal: {type: object}
+      responses:
+        '200':
+          description: The task has finished the signal, unless the response has `pending`.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SignalResponse'
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '403':
+          $ref: '#/components/responses/Forbidden'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '409':
+          $ref: '#/components/responses/Conflict'
+        '415':
+          $ref: '#/components/responses/UnsupportedMediaType'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
   /cluster/acks:
     post:
       operationId: acknowledge
@@ -2805,6 +2928,59 @@ components:
         sql:
           type: string
           description: The statement that drops it.
+    Verification:
+      type: object
+      required: [name, state, rows_read, targets]
+      properties:
+        name: {type: string}
+        id: {type: string}
+        state: {type: string, enum: [none, running, equal, different, incomplete]}
+        sources: {type: array, items: {type: string}}
+        tables: {type: array, items: {type: string}}
+        repair: {type: boolean}
+        force: {type: boolean}
+        scheduled: {type: boolean}
+        started: {type: string, format: date-time}
+        ended: {type: string, format: date-time}
+        last_completed: {type: string, format: date-time, description: The end of the last run over all tables.}
+        activity: {type: string}
+        reason: {type: string, description: Why the run has not compared everything.}
+        error: {type: string}
+        rows_read: {type: integer}
+        estimated_rows: {type: integer}
+        refused: {type: array, items: {type: string}}
+        notes: {type: array, items: {type: string}}
+        targets:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              state: {type: string, enum: [running, equal, different, incomplete]}
+              tables: {type: array, items: {type: object, properties: {source: {type: string}, name: {type: string}}}}
+              topics: {type: array, items: {type: string}}
+              counts: {type: object, additionalProperties: {type: integer}, description: Rows by result; zeros are omitted.}
+              as_of: {type: string, format: date-time}
+              ignored_columns: {type: array, items: {type: string}}
+              rounded_columns: {type: array, items: {type: string}}
+              values_skipped: {type: string}
+              extras_skipped: {type: string}
+        rows:
+          type: array
+          description: Absent while the run is in progress, and after the connector has moved to another node.
+          items:
+            type: object
+            properties:
+              target: {type: string}
+              table: {type: string}
+              key: {type: string}
+              result: {type: string, enum: [missing, changed, extra, collision, unfit, busy]}
+              columns: {type: array, items: {type: string}}
+              stage: {type: string, enum: [source, sink, unknown]}
+              record: {type: object, properties: {topic: {type: string}, partition: {type: integer}, offset: {type: integer}}}
+              dead_letter: {type: string}
+              repaired: {type: boolean}
+              obstacle: {type: string, description: Why a repair does not fix the row.}
     SignalResponse:
       type: object
       required:
@@ -3064,7 +3240,7 @@ components:
         action:
           type: string
           description: Absent if the cure lies outside Troupe.
-          enum: [set, edit, restart, resume, replay, discard, tap, logs, nodes, snapshot, reset_offsets, dismiss]
+          enum: [set, edit, restart, resume, replay, discard, tap, logs, nodes, snapshot, reset_offsets, dismiss, repair]
         settings:
           type: object
           description: For set, the settings to apply.

@@ -17,6 +17,7 @@ type api struct {
 	logs    *logAPI
 	login   *loginAPI
 	copies  *copyAPI
+	verify  *verifyAPI
 
 	redaction *redaction
 	guard     *configGuard
@@ -42,6 +43,7 @@ func newAPI(serving context.Context, o Options, sign *signer, forward *forwarder
 		logs:    &logAPI{runner: run, loggers: o.Loggers, logs: o.Logs, herder: o.Herder, nodes: o.Nodes},
 		login:   newLoginAPI(o, forward),
 		copies:  &copyAPI{runner: run, guard: guard, copier: o.Copier},
+		verify:  &verifyAPI{runner: run, redaction: redaction, verifier: o.Verifier},
 		metrics: o.Metrics,
 		hasPage: o.Page,
 
@@ -153,6 +155,7 @@ func (a *api) routes() []route {
 		other("/ui/{file}", "*/*", signedIn(a.page)),
 		other("/ui/{folder}/{file}", "*/*", signedIn(a.page)),
 	}
+	rs = append(rs, a.verify.routes()...)
 	if a.metrics != nil {
 		rs = append(rs, other("/metrics", "text/plain", anyViewer(a.serveMetrics)))
 	}

@@ -36,7 +36,7 @@ var expectedRoles = map[string][]string{
 		"GET /connectors/{connector}/topics", "GET /connectors/{connector}/lag", "GET /connectors/{connector}/audit",
 		"GET /connectors/{connector}/events", "GET /connectors/{connector}/explain",
 		"GET /connectors/{connector}/offsets", "GET /connectors/{connector}/history",
-		"GET /connectors/{connector}/findings",
+		"GET /connectors/{connector}/findings", "GET /connectors/{connector}/verify",
 		"GET /connectors/{connector}/series", "GET /series", "GET /flow",
 	},
 	"operator": {
@@ -45,6 +45,7 @@ var expectedRoles = map[string][]string{
 		"GET /connectors/{connector}/tap", "GET /connectors/{connector}/dlq", "POST /connectors/{connector}/dlq/replay",
 		"POST /connectors/{connector}/dlq/discard",
 		"POST /connectors/{connector}/signals", "POST /connectors/{connector}/findings/dismiss",
+		"POST /connectors/{connector}/verify", "DELETE /connectors/{connector}/verify",
 	},
 	"editor": {
 		"POST /connectors", "DELETE /connectors/{connector}",
@@ -59,7 +60,7 @@ var expectedRoles = map[string][]string{
 		"POST /cluster/nodes/{node}/drain", "POST /cluster/nodes/{node}/undrain",
 		"GET /admin/loggers", "GET /admin/loggers/{logger}", "PUT /admin/loggers/{logger}",
 		"POST /connectors/{connector}/tasks", "PUT /connectors/{connector}/fence", "POST /cluster/acks",
-		"GET /cluster/series", "GET /cluster/instances",
+		"GET /cluster/series", "GET /cluster/instances", "POST /cluster/signals",
 	},
 }
 
@@ -130,6 +131,7 @@ func TestEveryRouteHasARule(t *testing.T) {
 	}
 	o := withRoles(Options{Metrics: http.NotFoundHandler(), RequestTimeout: time.Millisecond})
 	o.Copier = NewGate().Copier
+	o.Verifier = NewGate().Verifier
 	a, h := newAPI(t.Context(), o, nil, nil), handlerOf(o)
 	for _, rt := range append(a.routes(), a.adminRoutes()...) {
 		for method, e := range rt.methods {

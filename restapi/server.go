@@ -85,11 +85,12 @@ type Options struct {
 	Audit func(auditlog.Record)
 
 	// Herder returns the herder that runs, and Watch its watcher. They may wait for one until the context ends.
-	Herder  func(context.Context) (cluster.API, error)
-	Watch   func(context.Context) (cluster.Watcher, error)
-	Copier  func(context.Context) (cluster.Copier, error)
-	Plugins Plugins
-	Loggers Loggers
+	Herder   func(context.Context) (cluster.API, error)
+	Watch    func(context.Context) (cluster.Watcher, error)
+	Copier   func(context.Context) (cluster.Copier, error)
+	Verifier func(context.Context) (cluster.Verifier, error)
+	Plugins  Plugins
+	Loggers  Loggers
 	// Logs returns what this node has logged after a time, from a level on, of a connector or
 	// with "" of all.
 	Logs    func(after time.Time, level, connector string) []telemetry.LogLine

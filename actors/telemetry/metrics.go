@@ -71,6 +71,7 @@ type Health struct {
 	Discarded                int64           // dead-letter records; known if DeadLetters is
 	Capture                  *capture.Report // nil: not a change data capture connector, or unknown
 	Findings                 []finding.Entry
+	Verified                 Verified
 }
 
 // healthTimeout bounds the diagnosis within a scrape.

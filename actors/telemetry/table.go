@@ -395,6 +395,7 @@ func table() []metric {
 	)
 	add("", ofDiagnosis, findingsMetric())
 	add("", ofDiagnosis, captureMetrics()...)
+	add("", ofDiagnosis, verifyMetrics()...)
 	add("", ofConnector, ownTotal("troupe_connector_restarts_total", "Restarts of the connector instance by its supervisor.", func(v *view) float64 { return float64(v.conn.Restarts.Load()) }))
 	add("", ofTask,
 		ownTotal("troupe_task_restarts_total", "Restarts of the task on this node, after a failure or a lost lease.",

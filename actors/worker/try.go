@@ -14,11 +14,7 @@ import (
 // Try creates and configures the transforms, predicates, converters and client plugins of a connector as its task
 // would, and closes them again. It creates no task and no Kafka client, and handles no record.
 func Try(ctx context.Context, c Config, name string, config map[string]string) error {
-	id := connectors.TaskID{Connector: name}
-	info := &TaskInfo{ID: id, Metrics: &stats.Metrics{}, History: &stats.History{}}
-	b := &builder{w: &Worker{Config: c, send: func(any) {}}, id: id, want: WantedTask{Connector: config}, info: info,
-		common: task.Common{ID: id, Log: c.Log, Grace: c.Grace, Throttle: flow.NewThrottle()}}
-	b.plugin, _ = c.Registry.Choose(connectors.ConnectorChoice(config)) // shared reports a missing one
+	b := trialBuilder(c, name, config)
 	p, err := b.shared(ctx)
 	if err != nil {
 		return err
@@ -36,6 +32,16 @@ func Try(ctx context.Context, c Config, name string, config map[string]string) e
 		}
 	}
 	return nil
+}
+
+// trialBuilder returns a builder whose parts belong to no task.
+func trialBuilder(c Config, name string, config map[string]string) *builder {
+	id := connectors.TaskID{Connector: name}
+	info := &TaskInfo{ID: id, Metrics: &stats.Metrics{}, History: &stats.History{}}
+	b := &builder{w: &Worker{Config: c, send: func(any) {}}, id: id, want: WantedTask{Connector: config}, info: info,
+		common: task.Common{ID: id, Log: c.Log, Grace: c.Grace, Throttle: flow.NewThrottle()}}
+	b.plugin, _ = c.Registry.Choose(connectors.ConnectorChoice(config)) // shared reports a missing one
+	return b
 }
 
 // ClientProps returns the properties of the producer and the consumer that a connector's tasks have.

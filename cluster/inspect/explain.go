@@ -33,6 +33,9 @@ func (in *Inspector) Explain(ctx context.Context, name string) (cluster.Explanat
 		return cluster.Explanation{}, err
 	}
 	all[name].Warnings = append(all[name].Warnings, in.o.Plugins.Warnings(ctx, s.Config(name))...)
+	if in.o.Notes != nil {
+		all[name].Notes = append(all[name].Notes, in.o.Notes(name)...)
+	}
 	return *all[name], nil
 }
 

@@ -34,6 +34,8 @@ type Options struct {
 	Plugins  *plugins.Catalog
 	Local    Local
 	Series   *series.Store
+	// Notes returns further sentences for the diagnosis of one connector. It may be nil.
+	Notes func(connector string) []string
 	// Revisions is nil if the configuration history is turned off.
 	Revisions *history.History
 	// SeriesPeers is nil on a worker without a cluster.

@@ -31,6 +31,7 @@ import (
 	"github.com/troupeio/troupe/cluster/series"
 	"github.com/troupeio/troupe/cluster/status"
 	"github.com/troupeio/troupe/cluster/store"
+	"github.com/troupeio/troupe/cluster/verifier"
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
@@ -43,18 +44,20 @@ type Core struct {
 	Services cluster.Services
 	Metrics  http.Handler // answers scrapes
 
-	log     *slog.Logger
-	plugins *plugins.Catalog
-	stores  stores
-	server  cluster.ServerInfo // set before the worker runs anything
-	herder  *herder.Herder
-	worker  *worker.Worker
-	sampler *series.Sampler
-	history *history.History // nil: turned off
-	system  *actor.ActorSystem
-	pid     *actor.PID
-	member  *member       // nil without a cluster
-	grace   time.Duration // how long connectors and tasks may take to stop
+	log      *slog.Logger
+	plugins  *plugins.Catalog
+	stores   stores
+	server   cluster.ServerInfo // set before the worker runs anything
+	herder   *herder.Herder
+	worker   *worker.Worker
+	sampler  *series.Sampler
+	history  *history.History // nil: turned off
+	system   *actor.ActorSystem
+	pid      *actor.PID
+	member   *member       // nil without a cluster
+	grace    time.Duration // how long connectors and tasks may take to stop
+	verifier *verifier.Verifier
+
 	// failed gets the first error after which a new core can help.
 	failed  chan error
 	closers []func()
@@ -121,6 +124,7 @@ func (n *Node) Start(ctx context.Context) (_ *Core, err error) {
 	}
 	c.herder.Start(c.server)
 	c.startHistory()
+	n.startVerifier(c)
 	c.Services = n.services(c, local{c.worker, states, rates, n.Plugins.Resolver.Hide})
 	c.Metrics = n.metricsHandler(ctx, c, c.worker, states, deadLetters, co)
 	return c, nil
@@ -161,6 +165,7 @@ func (n *Node) services(c *Core, l local) cluster.Services {
 		Offsets: c.stores.offsets, History: c.stores.history, Plugins: n.Plugins, Local: l,
 		Users: n.Users, Log: n.Logs.Logger(telemetry.LogHerder)}
 	o.Series, o.Revisions, o.Findings = n.series, c.history, c.stores.findings
+	s.Verifier, o.Notes = c.verifier, c.verifier.Notes
 	if k := c.member; k != nil {
 		o.Node, o.Cluster, o.Peers, o.SeriesPeers = k.who.id, k.co, k.peers, k.peers
 		s.Nodes, s.Keys = nodes{k.co, c.herder}, k.keys
@@ -265,6 +270,7 @@ func (c *Core) Drain() {
 // Stop stops the tasks, the herder and the stores. flush bounds the wait for the last
 // statuses to be written.
 func (c *Core) Stop(flush time.Duration) error {
+	c.verifier.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), c.grace)
 	defer cancel()
 	done := make(chan struct{})

@@ -27,7 +27,7 @@ func (n *Node) metricsHandler(ctx context.Context, c *Core, w *worker.Worker, st
 	mc := telemetry.Config{Work: w, Totals: &w.Totals, States: states, DeadLetters: deadLetters, ClientID: clientID,
 		Version: n.Version, Commit: n.Commit, Start: n.Begun, Log: n.Log, Requests: n.Requests,
 		NodeBuffer: w.NodeBuffer, SinkBuffers: w.SinkBuffers, Traffic: &n.traffic, Outside: n.PluginMetrics}
-	mc.Health = func(ctx context.Context) []telemetry.Health { return healthOf(ctx, c.Services.Watcher) }
+	mc.Health = func(ctx context.Context) []telemetry.Health { return c.withVerified(healthOf(ctx, c.Services.Watcher)) }
 	switch {
 	case n.standalone():
 	case co == nil: // dev mode: a group of one that nobody else can join

@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/cluster/membership"
 	"github.com/troupeio/troupe/cluster/plugins"
 	"github.com/troupeio/troupe/cluster/series"
+	"github.com/troupeio/troupe/cluster/verifier"
 	"github.com/troupeio/troupe/cluster/workerconfig"
 	"github.com/troupeio/troupe/internal/clientplugin"
 	"github.com/troupeio/troupe/internal/kafkaprops"
@@ -59,6 +60,7 @@ type Options struct {
 type Peers interface {
 	cluster.Peers
 	series.Peers
+	verifier.Peers
 	// Who asks for the node id and the boot ids of whoever answers at a URL.
 	Who(ctx context.Context, url string) (id string, boots []string, err error)
 	Close()

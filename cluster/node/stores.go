@@ -29,7 +29,7 @@ type stores struct {
 		Listen(store.Listener)
 		Observe(store.ConfigObserver)
 	}
-	offsets  store.Offsets
+	offsets  store.WorkerOffsets
 	statuses store.Statuses
 	writes   *store.WriteQueue
 	history  *store.Events

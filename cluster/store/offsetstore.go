@@ -75,6 +75,11 @@ func (s *OffsetStore) Account(connector string, partition *data.MapValue) []byte
 	return s.table.account(connector, partition)
 }
 
+// Cached implements [WorkerOffsets].
+func (s *OffsetStore) Cached(connector string) []connectors.PartitionOffset {
+	return s.table.all(connector)
+}
+
 // All implements [Offsets].
 func (s *OffsetStore) All(ctx context.Context, connector string) ([]connectors.PartitionOffset, error) {
 	if err := s.log.readToEnd(ctx); err != nil {
@@ -163,6 +168,11 @@ func (s *FileOffsetStore) Get(_ context.Context, connector string, partitions []
 // Account implements [Offsets].
 func (s *FileOffsetStore) Account(connector string, partition *data.MapValue) []byte {
 	return s.table.account(connector, partition)
+}
+
+// Cached implements [WorkerOffsets].
+func (s *FileOffsetStore) Cached(connector string) []connectors.PartitionOffset {
+	return s.table.all(connector)
 }
 
 // All implements [Offsets].

@@ -91,6 +91,13 @@ type Offsets interface {
 	Refresh(ctx context.Context) error
 }
 
+// WorkerOffsets is the worker's own offset store, which a node always follows.
+type WorkerOffsets interface {
+	Offsets
+	// Cached is All without the read to the end.
+	Cached(connector string) []connectors.PartitionOffset
+}
+
 // Statuses is the store of what connectors and tasks are doing and which topics
 // they have used. Put methods never block: the record is written in the
 // background, the newest of a key wins, and what was put here is what is read here

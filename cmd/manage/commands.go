@@ -56,7 +56,7 @@ func commands() []*command {
 			args:  "NAME | set NAME TOPIC[/PARTITION]=WHERE ... | set NAME '{PARTITION}={OFFSET}' ... | reset NAME",
 			help:  "show, set or reset offsets; WHERE is an offset, earliest, latest or a time",
 			least: 1, most: unlimited, flags: yesFlag, run: offsets, complete: connectorNames},
-		copyCommand(),
+		copyCommand(), verifyCommand(),
 		dismissCommand(), snapshotCommand(), historyCommand(), rollbackCommand(), exportCommand(), importCommand(),
 		{name: "nodes", help: "list the nodes of the cluster", run: nodes},
 		{name: "drain", args: "NODE", help: "move a node's work to other nodes",

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/troupeio/troupe/actors/verify"
 	"github.com/troupeio/troupe/cluster"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/errtext"
@@ -20,7 +21,7 @@ import (
 type copyOptions struct {
 	request            cluster.CopyRequest
 	sourceSet, sinkSet []string
-	dryRun             bool
+	dryRun, verify     bool
 }
 
 func copyCommand() *command {
@@ -40,6 +41,7 @@ func (o *copyOptions) flags(fs *pflag.FlagSet, c *call) {
 	fs.StringArrayVar(&o.sourceSet, "source-set", nil, "give the source connector the setting `KEY=VALUE`")
 	fs.StringArrayVar(&o.sinkSet, "sink-set", nil, "give the sink connector the setting `KEY=VALUE`")
 	fs.BoolVar(&o.dryRun, "dry-run", false, "print the checks, the DDL and the connectors, and change nothing")
+	fs.BoolVar(&o.verify, "verify", false, "after the snapshot, compare every row with the source")
 	fs.BoolVar(&c.nowait, "no-wait", false, "don't wait for the snapshot")
 	fs.DurationVar(&c.wait, "wait", copyPatience, "give up when the copy is blocked for `DURATION`")
 }
@@ -48,6 +50,9 @@ func (o *copyOptions) run(ctx context.Context, c *call) (err error) {
 	r := &o.request
 	if r.Name == "" {
 		return wrong("troupe copy needs --name NAME, which names its connectors and topics")
+	}
+	if o.verify && (o.dryRun || c.nowait) {
+		return wrong("--verify excludes --dry-run and --no-wait")
 	}
 	r.Source, r.Target, r.Tables = c.args[0], c.args[1], c.args[2:]
 	if r.SourceSettings, err = settingsOfFlag("--source-set", o.sourceSet); err != nil {
@@ -80,6 +85,10 @@ func (o *copyOptions) run(ctx context.Context, c *call) (err error) {
 	err = newCopyWatch(c, r.Name, started.Tables).run(ctx)
 	if ctx.Err() != nil {
 		fmt.Fprintln(c.Err, "The copy continues. Run the command again to wait for it.")
+	}
+	if err == nil && o.verify {
+		c.output = "table" // standard output has only the plan
+		return c.verify(ctx, r.Name+cluster.CopySinkSuffix, verify.Request{})
 	}
 	return err
 }

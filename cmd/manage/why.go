@@ -147,6 +147,8 @@ func cureCommand(name string, cure advice.Cure) string {
 		}
 	case advice.ActionReplay:
 		verb, flags = "dlq", []string{"--replay"}
+	case advice.ActionRepair:
+		verb, flags = "verify", []string{"--repair"}
 	case advice.ActionDiscard:
 		verb, args, flags = "dlq", cure.Letters, []string{"--discard"}
 	case advice.ActionDismiss:

@@ -39,6 +39,13 @@ groups:
     expr: min by (connector) (troupe_cdc_binlog_purge_seconds) < 3600
     for: 5m
     annotations: {summary: "The binlog that {{ $labels.connector }} needs may be purged in {{ $value | humanizeDuration }}"}
+  - alert: ConnectCopyDiffers
+    expr: max by (connector, target, result) (troupe_verify_rows{result=~"missing|changed|extra|collision|unfit"}) > 0
+    annotations: {summary: "{{ $labels.target }} of {{ $labels.connector }} has {{ $value }} {{ $labels.result }} rows"}
+  - alert: ConnectVerifyOverdue
+    expr: time() - max by (connector) (troupe_verify_last_completed_timestamp_seconds) > 2 * max by (connector) (troupe_verify_interval_seconds)
+    for: 2h
+    annotations: {summary: "No scheduled verify of {{ $labels.connector }} has completed for two intervals"}
   - alert: ConnectSearchWritesLost
     # Not increase(): the conflicts of a backlog can precede the first scrape.
     expr: sum by (connector) (troupe_search_version_conflicts_total{expected="false"}) > 0

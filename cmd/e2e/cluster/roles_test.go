@@ -63,6 +63,8 @@ func (s *securedCluster) routeSteps(name string) []routeStep {
 		{"operator", "POST " + c + "/dlq/discard", 400, map[string]bool{"all": true}}, // without the end of a listing
 		{"operator", "POST " + c + "/findings/dismiss", 404, map[string][]string{"ids": {"none"}}},
 		{"operator", "POST " + c + "/signals", 400, map[string]string{"type": "pause-snapshot"}}, // it is a sink
+		{"operator", "POST " + c + "/verify", 400, map[string]bool{}},
+		{"operator", "DELETE " + c + "/verify", 204, nil},
 		{"operator", "POST " + c + "/tasks/{task}/restart", 204, nil},
 		{"operator", "POST " + c + "/restart", 204, nil},
 		{"operator", "PUT " + c + "/pause", 202, nil},
@@ -91,6 +93,7 @@ func (s *securedCluster) routeSteps(name string) []routeStep {
 		{"admin", "GET /cluster/series", 400, nil},
 		{"admin", "GET /cluster/instances", 400, nil},
 		{"admin", "POST /cluster/acks", 400, []string{}},
+		{"admin", "POST /cluster/signals", 400, map[string]bool{}},
 	}
 	last := routeStep{"editor", "DELETE " + c, 204, nil}
 	for _, route := range s.documentedRoutes() {

@@ -103,10 +103,17 @@ func (p *pipeline) check() {
 		}
 	}
 	p.awaitCommits(ends)
-	for name, got := range map[string]items{"the table": p.table(p.to), "the index": p.index()} {
-		if text := difference(name, got, want); text != "" {
+	for name, got := range map[string]items{"table": p.table(p.to), "index": p.index()} {
+		code := 0
+		if text := difference("the "+name, got, want); text != "" {
+			code = 2
 			p.t.Error(text)
 		}
+		verify := harness.RunTroupe(p.t, []string{"TROUPE_URL=" + p.cluster.Nodes[0].URL}, "verify", name)
+		if got := verify.WaitExit(chaosPatience); got != code {
+			p.t.Errorf("troupe verify %s exits with %d, want %d", name, got, code)
+		}
+		p.t.Log(verify.Log())
 	}
 	p.t.Logf("the source has %d rows, and the topic %d records", len(want), len(records))
 	p.checkArchive("by-clock", p.byClock, values) // it ignores tombstones

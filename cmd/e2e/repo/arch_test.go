@@ -56,6 +56,7 @@ var walls = map[string]map[string]string{
 	"actors": {
 		"actors/supervise":  "pipeline kafkaclient",
 		"actors/flow":       "pipeline",
+		"actors/verify":     "pipeline kafkaclient",
 		"actors/stats":      "pipeline kafkaclient supervise",
 		"actors/deadletter": "pipeline kafkaclient supervise internal/typedjson",
 		"actors/task":       "pipeline kafkaclient supervise lease flow stats",
@@ -73,6 +74,7 @@ var walls = map[string]map[string]string{
 		"cluster/herder":      ". store placement plugins status assign",
 		"cluster/inspect":     ". store placement plugins herder series history diagnose",
 		"cluster/dbcopy":      ". store plugins herder",
+		"cluster/verifier":    ". store placement plugins herder",
 		"cluster/history":     "store",
 		"cluster/series":      "",
 		"cluster/diagnose":    ".",
