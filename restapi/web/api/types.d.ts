@@ -99,6 +99,47 @@ export interface Capture {
   snapshot?: Snapshot;
 }
 
+export interface Verification {
+  name: string;
+  id?: string;
+  state: "none" | "running" | "equal" | "different" | "incomplete";
+  sources?: string[];
+  tables?: string[];
+  started?: string;
+  ended?: string;
+  activity?: string;
+  reason?: string;
+  error?: string;
+  rows_read: number;
+  estimated_rows?: number;
+  refused?: string[];
+  notes?: string[];
+  targets: VerifiedTarget[];
+  rows?: VerifiedRow[];
+}
+
+export interface VerifiedTarget {
+  name: string;
+  state: string;
+  counts: Record<string, number>;
+  ignored_columns?: string[];
+  rounded_columns?: string[];
+  values_skipped?: string;
+  extras_skipped?: string;
+}
+
+export interface VerifiedRow {
+  target: string;
+  key: string;
+  result: string;
+  columns?: string[];
+  stage?: string;
+  record?: { topic: string; partition: number; offset: number };
+  dead_letter?: string;
+  repaired?: boolean;
+  obstacle?: string;
+}
+
 export interface SignalResponse {
   message: string;
 }

@@ -12,6 +12,7 @@ export const docs = {
   tap: "docs/watching.md#tap",
   transforms: "docs/transforms.md",
   troubleshooting: "docs/troubleshooting.md",
+  verify: "docs/verify.md",
   webUI: "docs/web-ui.md",
 };
 

@@ -5,7 +5,7 @@ import { html } from "./html.js";
 /** @typedef {"bad" | "warn" | "good" | "info" | "idle"} Tone */
 
 /**
- * The health of connectors, worst first, with the states of tasks and nodes, and the kinds of findings.
+ * The health of connectors, worst first, with the states of tasks, nodes and copies, and the kinds of findings.
  * @type {Map<string, Tone>}
  */
 const tones = new Map([
@@ -27,6 +27,8 @@ const tones = new Map([
   ["RUNNING", "good"],
   ["LOSS", "bad"],
   ["RISK", "warn"],
+  ["DIFFERENT", "bad"],
+  ["EQUAL", "good"],
 ]);
 
 const ranks = new Map([...tones.keys()].map((health, rank) => [health, rank]));

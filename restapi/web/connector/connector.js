@@ -20,6 +20,7 @@ import { OffsetsTab } from "./offsets.js";
 import { OverviewTab } from "./overview.js";
 import { SettingsTab } from "./settings.js";
 import { TapTab } from "./tap.js";
+import { isVerifiable, VerifyTab } from "./verify.js";
 
 const parent = { href: "#/", label: "Connectors" };
 
@@ -28,6 +29,7 @@ const tabs = [
   { id: "", label: "Overview", role: "viewer", Content: OverviewTab },
   { id: "position", label: "Offsets", role: "viewer", Content: OffsetsTab },
   { id: "account", label: "Account", role: "viewer", Content: AccountTab },
+  { id: "verify", label: "Verify", role: "viewer", Content: VerifyTab },
   { id: "letters", label: "Dead letters", role: "operator", Content: DeadLettersTab },
   { id: "tap", label: "Tap", role: "operator", Content: TapTab },
   { id: "logs", label: "Logs", role: "viewer", Content: LogsTab },
@@ -66,7 +68,9 @@ export function ConnectorView({ connector, tab }) {
   const { may } = useApp();
   const runner = useRunner();
   const { name, type, config, diagnosis } = connector;
-  const allowed = tabs.filter(({ role }) => may(role, name));
+  const allowed = tabs.filter(
+    ({ id, role }) => may(role, name) && (id !== "verify" || isVerifiable(connector)),
+  );
   const current = allowed.find(({ id }) => id === tab) ?? tabs[0];
   const letters = diagnosis.dead_letters;
   const count = `${letters}${diagnosis.dead_letters_capped ? "+" : ""}`;

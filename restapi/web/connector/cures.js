@@ -60,6 +60,8 @@ export function CureAction({ connector, cure, runner }) {
       return may("operator", name) && link("Open dead letters", connectorHref(name, "letters"));
     case "snapshot":
       return may("operator", name) && button("Start snapshot", () => snapshotTables(name, cure.tables ?? []));
+    case "repair":
+      return link("Open the comparison", connectorHref(name, "verify"));
     case "reset_offsets":
       return may("editor", name) && link("Open the offsets", connectorHref(name, "offsets"));
     case "tap":
