@@ -155,7 +155,7 @@ func (a *api) routes() []route {
 		other("/ui/{file}", "*/*", signedIn(a.page)),
 		other("/ui/{folder}/{file}", "*/*", signedIn(a.page)),
 	}
-	rs = append(rs, a.verify.routes()...)
+	rs = append(rs, a.verify.routes(guard)...)
 	if a.metrics != nil {
 		rs = append(rs, other("/metrics", "text/plain", anyViewer(a.serveMetrics)))
 	}

@@ -25,11 +25,18 @@ type verifyAPI struct {
 	verifier  func(context.Context) (cluster.Verifier, error)
 }
 
-func (a *verifyAPI) routes() []route {
+func (a *verifyAPI) routes(guard *configGuard) []route {
+	status := func(w http.ResponseWriter, r *request) {
+		if r.query.Get("rows") == "true" {
+			guard.withinTopics(a.status)(w, r)
+		} else {
+			a.status(w, r)
+		}
+	}
 	post := []string{http.MethodPost}
 	return []route{
-		{pattern: "/connectors/{connector}/verify", body: post, methods: endpoints{http.MethodGet: viewer(a.status),
-			http.MethodPost: operator(recordBody(a.start)), http.MethodDelete: operator(a.cancel)}},
+		{pattern: "/connectors/{connector}/verify", body: post, methods: endpoints{http.MethodGet: viewer(status),
+			http.MethodPost: operator(recordBody(guard.withinTopics(a.start))), http.MethodDelete: operator(a.cancel)}},
 		{pattern: signalsPath, body: post, methods: endpoints{http.MethodPost: admin(a.deliver)}},
 	}
 }

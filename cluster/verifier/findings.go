@@ -101,7 +101,9 @@ func disproves(t verify.Target, f connectors.Finding) bool {
 		return false
 	case f.Code == finding.DeletesMissed || f.Code == finding.ChangeDropped:
 		return t.ExtrasSkipped == "" && t.Counts[verify.Kept] == 0
-	case f.Code == finding.RowsMissing || f.Code == finding.ValueUnavailable:
+	case f.Code == finding.ValueUnavailable: // further updates do not restore the value of a busy row
+		return t.ValuesSkipped == "" && t.Counts[verify.Busy] == 0
+	case f.Code == finding.RowsMissing:
 		return t.ValuesSkipped == ""
 	}
 	return t.ValuesSkipped == "" && t.ExtrasSkipped == "" // any change may have been lost
