@@ -18,6 +18,7 @@ func verifyRow() row {
 		metrics: []metric{{"verify", "until the command exits", "s", false, nil},
 			{"verifyratio", "to the snapshot's time", "×", false, []target{{atMost, 4}}},
 			{"growth", "additional memory", "MB", false, []target{{atMost, 64}}},
+			{"resident", "the worker's memory in all", "MB", false, nil},
 			{"transaction", "longest transaction on the source", "ms", false, []target{{atMost, 1000}}}},
 		run: withCopy(true, (*copyRun).verify), timeout: 30 * time.Minute}
 }
@@ -48,7 +49,8 @@ func (c *copyRun) sampleVerify(ctx, running context.Context, m metrics) (err err
 	const oldest = "SELECT coalesce(max(extract(epoch FROM clock_timestamp() - xact_start)), 0) * 1000 " +
 		"FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()"
 	for before := residentMB(c.worker.proc.PID()); err == nil && pause(running, 50*time.Millisecond) == nil; {
-		m["growth"] = max(m["growth"], residentMB(c.worker.proc.PID())-before)
+		m["resident"] = max(m["resident"], residentMB(c.worker.proc.PID()))
+		m["growth"] = max(0, m["resident"]-before)
 		err = c.source.ask(ctx, oldest, func(text []byte) {
 			age, _ := strconv.ParseFloat(string(text), 64) // the query returns a number
 			m["transaction"] = max(m["transaction"], age)

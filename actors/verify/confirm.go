@@ -75,7 +75,16 @@ func where(rows []*row, keep func(*row) bool) []*row {
 
 // judge classifies suspects, and adds them to the result.
 func (r *run) judge(ctx context.Context, suspects []*row) error {
-	if err := r.confirm(ctx, suspects); err != nil {
+	// Most changes in flight have arrived by now, and an equal row needs no settle.
+	found, err := lookUp(ctx, suspects)
+	if err != nil {
+		return err
+	}
+	unequal, err := r.classify(ctx, suspects, found)
+	if err != nil {
+		return err
+	}
+	if err := r.confirm(ctx, unequal); err != nil {
 		return err
 	}
 	return r.record(ctx, suspects)

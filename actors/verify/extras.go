@@ -1,7 +1,6 @@
 package verify
 
 import (
-	"bytes"
 	"context"
 	"maps"
 	"slices"
@@ -33,6 +32,9 @@ func (r *run) survey(ctx context.Context, g *target) error {
 		return r.Sink.Checker.Rows(ctx, g.Name, func(id rowcheck.RowID) error { g.listed.add(id); return nil })
 	})
 	if err != nil {
+		return err
+	}
+	if err := r.findDuplicates(ctx, g); err != nil {
 		return err
 	}
 	_, unexplained := g.unexplained(0, 0)
@@ -173,21 +175,12 @@ func (r *run) recordExtras(ctx context.Context, g *target) error {
 //
 // The order of its steps is the proof. After the settle, the copy lacks every row that was deleted before the scan
 // reached it. A listed row that was inserted or replayed since has a record, which is read after the listing.
-func (r *run) confirmExtras(ctx context.Context, g *target, candidates []uint64) (ids []rowcheck.RowID, err error) {
+func (r *run) confirmExtras(ctx context.Context, g *target, candidates []uint64) ([]rowcheck.RowID, error) {
 	for range rounds {
 		if err := r.settle(ctx); err != nil {
 			return nil, err
 		}
-		r.doing("listing the rows of " + g.Name)
-		err := persist(ctx, func() error {
-			ids = nil
-			return r.Sink.Checker.Rows(ctx, g.Name, func(id rowcheck.RowID) error {
-				if hasHash(candidates, id) {
-					ids = append(ids, id)
-				}
-				return nil
-			})
-		})
+		ids, err := r.relist(ctx, g, candidates)
 		if err != nil {
 			return nil, err
 		}
@@ -204,82 +197,22 @@ func (r *run) confirmExtras(ctx context.Context, g *target, candidates []uint64)
 	return nil, rowcheck.Refuse("the sink's offsets keep going back")
 }
 
+// relist returns the ids of a target's rows that have one of the sorted hashes.
+func (r *run) relist(ctx context.Context, g *target, hashes []uint64) (ids []rowcheck.RowID, err error) {
+	r.doing("listing the rows of " + g.Name)
+	err = persist(ctx, func() error {
+		ids = nil
+		return r.Sink.Checker.Rows(ctx, g.Name, func(id rowcheck.RowID) error {
+			if hasHash(hashes, id) {
+				ids = append(ids, id)
+			}
+			return nil
+		})
+	})
+	return ids, err
+}
+
 func hasHash(sorted []uint64, id rowcheck.RowID) bool {
 	_, found := slices.BinarySearch(sorted, hashOf(id))
 	return found
-}
-
-// identify returns the rows for the ids of extra rows, with their source keys where these can be proven.
-func (r *run) identify(ctx context.Context, g *target, ids []rowcheck.RowID) (rows []*row, err error) {
-	columns := r.Sink.Checker.Target(g.Name).KeyColumns
-	for _, id := range ids {
-		key := describeKey(columns, strings.Join(r.Sink.Checker.Values(g.Name, id), ","))
-		rows = append(rows, &row{target: g, id: id, unwanted: true, Row: Row{Target: g.Name, Result: Extra,
-			Key: key, Obstacle: "no deletion in the source is known to reach this row"}})
-	}
-	for _, t := range g.tables {
-		if err := r.proveKeys(ctx, t, columns, where(rows, func(w *row) bool { return w.table == nil })); err != nil {
-			return nil, err
-		}
-	}
-	found, err := lookUp(ctx, where(rows, func(w *row) bool { return w.table != nil }))
-	if err != nil {
-		return nil, err
-	}
-	// The source has some of these keys: the row was inserted just now, is unfit, or belongs elsewhere.
-	present := where(rows, func(w *row) bool { _, ok := found[w.sourceKey]; return ok })
-	current := copies(present)
-	_, err = r.classify(ctx, current, found)
-	for i, w := range present {
-		w.Obstacle = "the source has the row, but a transform filters it or sends it elsewhere"
-		if now := current[i]; now.Result == Unfit || now.Result != Filtered && now.place() == w.place() {
-			w.Result = gone
-		}
-	}
-	return rows, err
-}
-
-func copies(rows []*row) []*row {
-	out := make([]*row, len(rows))
-	for i, w := range rows {
-		out[i] = new(*w)
-	}
-	return out
-}
-
-// proveKeys guesses the source keys of extra rows, because transforms cannot be inverted. It accepts a key whose
-// deletion would remove the row.
-func (r *run) proveKeys(ctx context.Context, t *table, columns []string, rows []*row) error {
-	guesses := map[rowcheck.Key][]*row{}
-	for _, w := range rows {
-		if key, ok := t.guessKey(columns, r.Sink.Checker.Values(w.Target, w.id)); ok {
-			guesses[key] = append(guesses[key], w)
-		}
-	}
-	deletions, err := r.Sink.checkDeletions(ctx, t, slices.Collect(maps.Keys(guesses)))
-	for key, o := range deletions {
-		for _, w := range guesses[key] {
-			if o.Result == rowcheck.Removal && w.place() == (targetKey{o.Target, o.ID}) {
-				w.sourceKey, w.topic, w.kafkaKey = sourceKey{t, key}, o.topic, bytes.Clone(o.kafkaKey)
-				w.Table, w.Key, w.Obstacle = t.Name, t.describe(key), ""
-			}
-		}
-	}
-	return err
-}
-
-// guessKey matches a target's key columns with the table's by name, or else by position.
-func (t *table) guessKey(columns, values []string) (rowcheck.Key, bool) {
-	ordered := make([]string, len(t.keyColumns))
-	for i, name := range t.keyColumns {
-		at := slices.IndexFunc(columns, func(c string) bool { return strings.EqualFold(c, name) })
-		if at < 0 {
-			at = i
-		}
-		if at >= len(values) {
-			return "", false
-		}
-		ordered[i] = values[at]
-	}
-	return t.source.Reader.KeyOf(t.Name, ordered)
 }

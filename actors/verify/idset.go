@@ -161,12 +161,11 @@ func (s *idSet) without(others ...*idSet) iter.Seq[uint64] {
 	}
 }
 
-// repeated returns up to limit hashes that were added more than once.
-func (s *idSet) repeated(limit int) map[uint64]bool {
-	out := map[uint64]bool{}
+// repeated returns up to limit hashes that were added more than once, in ascending order.
+func (s *idSet) repeated(limit int) (out []uint64) {
 	for m := merge(s); len(m) > 0 && len(out) < limit; {
 		if hash := m.take(); len(m) > 0 && m[0].hash == hash {
-			out[hash] = true
+			out = append(out, hash)
 		}
 	}
 	return out

@@ -77,14 +77,15 @@ type Plan struct {
 // run is the state of one call of [Run].
 type run struct {
 	Plan
-	report  Report // without Targets and Rows
-	started time.Time
-	spill   spill
-	tables  []*table
-	targets map[string]*target
-	covered map[string]bool // the topics of the tables that can be verified
-	open    []*row          // the unrepaired differences
-	closed  []*row          // repaired and busy rows
+	report    Report    // without Rows
+	published time.Time // of report.Targets
+	started   time.Time
+	spill     spill
+	tables    []*table
+	targets   map[string]*target
+	covered   map[string]bool // the topics of the tables that can be verified
+	open      []*row          // the unrepaired differences
+	closed    []*row          // repaired and busy rows
 
 	followed  Offsets // the records from the run's start to here are in the targets' touched sets
 	settled   Offsets // the ends at the last settle
@@ -134,11 +135,17 @@ func (r *run) execute(ctx context.Context) (err error) {
 // doing publishes the progress.
 func (r *run) doing(activity string) {
 	r.report.Activity = activity
-	out := r.report
-	for _, g := range r.sortedTargets() {
-		out.Targets = append(out.Targets, g.result(StateRunning))
+	if time.Since(r.published) >= time.Duration(len(r.targets))*time.Millisecond { // there may be thousands
+		r.report.Targets, r.published = r.results(StateRunning), time.Now()
 	}
-	r.Progress(out)
+	r.Progress(r.report)
+}
+
+func (r *run) results(unfinished State) (out []Target) {
+	for _, g := range r.sortedTargets() {
+		out = append(out, g.result(unfinished))
+	}
+	return out
 }
 
 func (r *run) sortedTargets() []*target {
@@ -162,9 +169,7 @@ func (r *run) conclude(err error) Report {
 	if len(r.open) > 0 && (err == nil || errors.Is(err, errTooMany)) {
 		out.State = StateDifferent
 	}
-	for _, g := range r.sortedTargets() {
-		out.Targets = append(out.Targets, g.result(StateIncomplete))
-	}
+	out.Targets = r.results(StateIncomplete)
 	for _, w := range slices.Concat(r.open, r.closed) {
 		out.Rows = append(out.Rows, w.Row)
 	}

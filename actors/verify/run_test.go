@@ -144,8 +144,8 @@ func TestSetsSpill(t *testing.T) {
 	}
 	a.add("8")
 	only, twice := slices.Collect(a.without(b)), a.repeated(10)
-	if !slices.Equal(only, []uint64{hashOf("7")}) || len(twice) != 1 || !twice[hashOf("8")] || len(a.extents) != 2 ||
-		s.err != nil {
+	if !slices.Equal(only, []uint64{hashOf("7")}) || len(twice) != 1 || twice[0] != hashOf("8") ||
+		len(a.extents) != 2 || s.err != nil {
 		t.Errorf("%d unmatched, %d repeated, %d extents: %v", len(only), len(twice), len(a.extents), s.err)
 	}
 	broken := &spill{dir: filepath.Join(t.TempDir(), "missing")}

@@ -1,7 +1,6 @@
 package verifier
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -35,31 +34,54 @@ func (v *Verifier) Interval(name string) time.Duration {
 	return commonconfig.Parse(config).VerifyInterval
 }
 
+// slot is the schedule of a sink that runs on this node.
+type slot struct {
+	arrived  time.Time
+	interval time.Duration
+	due      time.Time // computed again when it has passed, because the stored results can be large
+}
+
 // schedule starts the run that is most overdue, until the verifier closes.
 func (v *Verifier) schedule() {
-	var arrived map[string]time.Time // when each scheduled sink was first seen running on this node
+	var slots map[string]slot
 	for retry.Sleep(v.life, watchInterval) {
-		present, next, earliest := map[string]time.Time{}, "", time.Now()
-		for _, c := range v.o.Worker.Connectors() {
-			state, _ := v.o.Configs.Snapshot().TargetState(c.Name)
-			interval := v.Interval(c.Name)
-			if interval == 0 || state == connectors.Paused || state == connectors.Stopped {
-				continue
-			}
-			present[c.Name] = cmp.Or(arrived[c.Name], time.Now())
-			last := v.lastRun(c.Name)
-			if at := dueAt(last, present[c.Name], interval); last.State != verify.StateRunning && at.Before(earliest) {
-				next, earliest = c.Name, at
+		slots = v.updateSlots(slots)
+		next, earliest := "", time.Now()
+		for name, s := range slots {
+			if s.due.Before(earliest) {
+				next, earliest = name, s.due
 			}
 		}
-		if arrived = present; v.prune() < maxScheduled && next != "" {
+		if v.prune() < maxScheduled && next != "" {
 			_, _ = v.launch(cluster.Verification{Name: next, Scheduled: true}) // a user has just started a run
 		}
 	}
 }
 
+func (v *Verifier) updateSlots(old map[string]slot) map[string]slot {
+	slots, configs := map[string]slot{}, v.o.Configs.Snapshot()
+	for _, c := range v.o.Worker.Connectors() {
+		state, _ := configs.TargetState(c.Name)
+		s, interval := old[c.Name], v.Interval(c.Name)
+		if interval == 0 || state == connectors.Paused || state == connectors.Stopped {
+			continue
+		}
+		if s.interval != interval || configs.ConfigTime(c.Name).After(s.arrived) {
+			s = slot{arrived: time.Now(), interval: interval}
+		}
+		if s.due.Before(time.Now()) {
+			s.due = dueAt(v.lastRun(c.Name), s.arrived, interval)
+		}
+		slots[c.Name] = s
+	}
+	return slots
+}
+
 // dueAt returns the start of the next scheduled run.
 func dueAt(last cluster.Verification, arrived time.Time, interval time.Duration) time.Time {
+	if last.State == verify.StateRunning {
+		last.Ended = time.Now().Add(watchInterval)
+	}
 	pause := min(interval, retryDelay)
 	if !last.Scheduled {
 		pause = max(pause, readDelay)

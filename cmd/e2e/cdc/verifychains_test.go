@@ -17,6 +17,7 @@ import (
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
+	"github.com/troupeio/troupe/internal/testrig/kafkatest"
 	"github.com/troupeio/troupe/internal/testrig/searchtest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
@@ -189,6 +190,27 @@ func verifyRefused(p *pair, table string) {
 	p.troupe(1, "its target depends on a record's time", "verify", p.sink)
 	p.write(table, "pk.mode", "kafka", "delete.enabled", "false")
 	p.troupe(1, "pk.mode", "verify", p.sink)
+}
+
+// TestVerifyJarTransforms has a Java transform in both connectors, and a topic that does not exist.
+func TestVerifyJarTransforms(t *testing.T) {
+	tier.Proof(t)
+	n := startNodeWith(t, harness.PluginProps(t, kafkatest.Shared(t).Addr(), harness.NumbersPlugin(t)), false)
+	p := newPair(t, n, startDatabase(t, dbtest.KindPostgreSQL), sharedDatabase(t, dbtest.KindMySQL))
+	p.fill("items", 30)
+	chain := []string{"transforms", "unwrap,java", "transforms.java.type", "troupe.test.Suffix",
+		"transforms.java.field", "note", "transforms.java.add", "!",
+		"transforms.unwrap.type", "io.debezium.transforms.ExtractNewRecordState",
+		"transforms.unwrap.delete.tombstone.handling.mode", "tombstone"}
+	p.capture("items", chain...)
+	p.write("items", append(chain, "transforms", "java", "consumer.override.allow.auto.create.topics", "false",
+		"topics.regex", "", "topics", p.name+".public.items,"+p.name+".absent")...)
+	p.expect()
+	p.to.execute("UPDATE items SET note = 'text!' WHERE id = 1", "UPDATE items SET id = 99 WHERE id = 2")
+	p.expect("id=1 changed sink note", "id=2 missing sink", "id=99 extra sink")
+	if p.repair(); p.to.number("SELECT count(*) FROM items WHERE note = 'text!!'") != 30 {
+		t.Error("the table is not repaired")
+	}
 }
 
 // TestVerifyInCluster has the source and the sink on different nodes, and calls the source's node with several roles.

@@ -132,10 +132,11 @@ function Summary({ run }) {
     `;
   }
   const scope = run.tables ? ` of ${run.tables.join(", ")}` : "";
+  const reason = run.reason && `Not everything was compared: ${run.reason}.`;
   const age = html`<${TimeAgo} time=${run.ended ?? run.started} />`;
   return html`
     <p><${StateBadge} state=${state.toUpperCase()} /> ${plural(read, "row")}${scope} compared ${age}</p>
-    ${lines([run.reason && `Not everything was compared: ${run.reason}.`, ...(run.refused ?? []), ...(run.notes ?? [])])}
+    ${lines([reason, ...(run.refused ?? []), ...(run.notes ?? [])])}
   `;
 }
 
@@ -164,7 +165,8 @@ export function VerifyTab({ connector: { name }, runner }) {
       <div class="panel-text">
         <${Summary} run=${run} />
         <p class="muted">
-          An equal copy holds what the pipeline would write now. That does not prove its transforms and conversions right.
+          An equal copy holds what the pipeline would write now. That does not prove its transforms and
+          conversions right.
         </p>
         <${DocsLink} page=${docs.verify}>Read about verify<//>
       </div>
