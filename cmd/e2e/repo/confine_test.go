@@ -19,6 +19,7 @@ var fileAccess = regexp.MustCompile(`\b(os\.(Open\w*|Create\w*|ReadFile|WriteFil
 var workerFileAccess = map[string]string{
 	"connectors/jar/": "", // plugin.path and the JVMs
 	"connectors/internal/objects/engine/spool/": "", // the worker's troupe.objects.spill.dir
+	"actors/verify/idset.go":                    "", // the same directory
 	"connectors/file/faketask/":                 "", // for tests
 	"connectors/configprovider/allowed.go":      "os.OpenRoot",
 	"connectors/internal/oncefile/recover.go":   "os.ReadFile", // the boot ID
