@@ -68,9 +68,9 @@ func (s pageStory) guidedForm(t *testing.T, b *browsertest.Browser) {
 	b.Click("FileStreamSink")
 	b.See(".field", "^topics")
 	b.Until(`!document.querySelector('[aria-invalid=true], .finding')`)
-	b.Click("All settings")
+	b.Click("Advanced")
 	b.See(".form", `^(?!.*</?code>).*config.action.reload`)
-	b.Click("All settings")
+	b.Click("Advanced")
 	b.Click("Check")
 	b.See(".field:has([aria-invalid=true])", "^name")
 

@@ -380,6 +380,22 @@ export interface Plugin {
   description: string;
   suggested?: Config;
   default_for?: string[];
+  also: string[];
+  keywords?: string[];
+  form?: FormField[];
+  inert?: string[];
+}
+
+export interface FormField {
+  name: string;
+  required: boolean;
+  help: string;
+  offers?: string;
+}
+
+export interface Choice {
+  name: string;
+  value: string;
 }
 
 export interface SettingDefinition {

@@ -2,6 +2,7 @@
 /** @import { Draft } from "./draft.js" */
 /** @import { Setting } from "./review.js" */
 import { classes, html, valueOf } from "../common/html.js";
+import { Picker } from "./picker.js";
 
 /** @type {Record<string, string>} */
 const entities = { lt: "<", gt: ">", amp: "&", quot: '"', nbsp: " " };
@@ -23,7 +24,7 @@ function HelpText({ text }) {
 }
 
 /** @param {{ setting: Setting, draft: Draft }} props */
-function Field({ setting: { definition, value: validated }, draft }) {
+function Field({ setting: { definition, value: validated, offers }, draft }) {
   const { name, type, required, documentation } = definition;
   const id = `setting:${encodeURIComponent(name)}`;
   const value = draft.valueOf(name);
@@ -69,6 +70,7 @@ function Field({ setting: { definition, value: validated }, draft }) {
         ${draft.warningsOf(name).map((warning) => html`<p class="finding warn">${warning}</p>`)}
         ${documentation && html`<${HelpText} text=${documentation} />`}
       </div>
+      ${offers && html`<${Picker} offers=${offers} name=${name} draft=${draft} />`}
     </div>
   `;
 }

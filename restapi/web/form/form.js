@@ -1,5 +1,5 @@
 // The form that creates or changes a connector.
-/** @import { Config, Connector, ConnectorInfo } from "../api/types.js" */
+/** @import { Config, Connector, ConnectorInfo, Plugin } from "../api/types.js" */
 /** @import { Report } from "../common/actions.js" */
 /** @import { Draft } from "./draft.js" */
 import { connectorPath, request } from "../api/rest.js";
@@ -86,10 +86,19 @@ function ChangesPanel({ draft }) {
 }
 
 /**
- * It edits a connector, or starts a new one with a plugin's class. The plugin "-" starts with nothing.
- * @param {{ connector?: Connector, plugin?: string, suggested?: Config, query: URLSearchParams }} props
+ * @param {Plugin[]} plugins
+ * @param {string} name A class, or a short name.
  */
-export function FormView({ connector, plugin = "-", suggested, query }) {
+const findPlugin = (plugins, name) =>
+  plugins.find((one) => [one.class, one.name, `${one.name}Connector`, ...one.also].includes(name));
+
+/**
+ * It edits a connector, or starts a new one with a plugin's class. The plugin "-" starts with nothing.
+ * @param {{ connector?: Connector, plugin?: string, plugins: Plugin[], query: URLSearchParams }} props
+ */
+export function FormView({ connector, plugin = "-", plugins, query }) {
+  const chosen = findPlugin(plugins, plugin);
+  const suggested = chosen?.also.includes(plugin) ? {} : chosen?.suggested;
   /** @type {Config} */
   const blank = plugin === "-" ? {} : { "connector.class": plugin, ...suggested };
   const draft = useDraft(connector?.config ?? {}, connector?.config ?? blank);
@@ -100,7 +109,13 @@ export function FormView({ connector, plugin = "-", suggested, query }) {
   const { name } = draft.saved;
   const parent = name ? { href: connectorHref(name), label: name } : { href: "#/new", label: "Plugins" };
   const sections = html`
-    <${Sections} draft=${draft} search=${search.trim()} showAll=${showAll} section=${query.get("section")} />
+    <${Sections}
+      draft=${draft}
+      plugin=${findPlugin(plugins, draft.review?.config["connector.class"] ?? "")}
+      search=${search.trim()}
+      showAll=${showAll}
+      section=${query.get("section")}
+    />
   `;
   return html`
     <${ViewHeader}
@@ -113,7 +128,7 @@ export function FormView({ connector, plugin = "-", suggested, query }) {
         <div class="tab-toolbar">
           <${SearchField} label="Find or add a setting" value=${search} onChange=${setSearch} />
           <label class="check">
-            <input type="checkbox" checked=${showAll} onChange=${() => setShowAll(!showAll)} />All settings
+            <input type="checkbox" checked=${showAll} onChange=${() => setShowAll(!showAll)} />Advanced
           </label>
         </div>
         <${ErrorNotice} error=${draft.review?.failure} />

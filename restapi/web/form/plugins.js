@@ -1,5 +1,5 @@
 // The first step of a new connector: the choice of its plugin.
-/** @import { Plugin } from "../api/types.js" */
+/** @import { Connector, Plugin } from "../api/types.js" */
 /** @import { Resource } from "../api/resource.js" */
 import { useResource } from "../api/resource.js";
 import { html } from "../common/html.js";
@@ -42,24 +42,24 @@ function PluginSections({ plugins }) {
 }
 
 /**
- * The form of a new connector, which starts with the settings that the node suggests.
- * @param {{ plugin: string, query: URLSearchParams }} props
+ * The form of a connector, or of a new one with a plugin's class.
+ * @param {{ connector?: Connector, plugin?: string, query: URLSearchParams }} props
  */
-export function NewConnector({ plugin, query }) {
+export function ConnectorForm(props) {
   /** @type {Resource<Plugin[]>} */
   const { data: plugins, error } = useResource("plugins");
-  if (!plugins) return html`<${Loading} error=${error} />`;
-  const suggested = plugins.find((one) => one.class === plugin || one.name === plugin)?.suggested;
-  return html`<${FormView} plugin=${plugin} suggested=${suggested} query=${query} />`;
+  return plugins ? html`<${FormView} ...${props} plugins=${plugins} />` : html`<${Loading} error=${error} />`;
 }
 
 export function PluginChooser() {
   const [search, setSearch] = useState("");
   /** @type {Resource<Plugin[]>} */
   const { data: plugins, error } = useResource("plugins");
-  const matching = plugins?.filter((plugin) =>
-    `${plugin.class} ${plugin.description}`.toLowerCase().includes(search.trim().toLowerCase()),
-  );
+  const words = search.toLowerCase().split(/\s+/);
+  const matching = plugins?.filter((plugin) => {
+    const text = [plugin.class, plugin.description, ...(plugin.keywords ?? [])].join(" ").toLowerCase();
+    return words.every((word) => text.includes(word));
+  });
   return html`
     <${ViewHeader} parent=${{ href: "#/", label: "Connectors" }} title="New connector" subtitle="Choose a plugin">
       <${SearchField} label="Find a plugin" value=${search} onChange=${setSearch} />

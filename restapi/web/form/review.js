@@ -3,7 +3,7 @@
 import { messageOf, pathSegment, request } from "../api/rest.js";
 import { useCallback, useRef, useState } from "../vendor/hooks.js";
 
-/** @typedef {{ definition: SettingDefinition, value?: SettingValue | null }} Setting */
+/** @typedef {{ definition: SettingDefinition, value?: SettingValue | null, offers?: string }} Setting */
 
 /**
  * @typedef {object} Review

@@ -12,8 +12,7 @@ import { CopyForm } from "../copy/form.js";
 import { CopyView } from "../copy/pipeline.js";
 import { FlowView } from "../flow/flow.js";
 import { TopicView } from "../flow/topic.js";
-import { FormView } from "../form/form.js";
-import { NewConnector, PluginChooser } from "../form/plugins.js";
+import { ConnectorForm, PluginChooser } from "../form/plugins.js";
 import { ListView } from "../list/list.js";
 import { useEffect, useRef } from "../vendor/hooks.js";
 import { Banners } from "./banners.js";
@@ -33,11 +32,11 @@ function CurrentView({ view, name, tab, query }) {
       const connector = connectors.get(name) ?? edited.current;
       if (!connector) return html`<${MissingConnectorView} name=${name} />`;
       if (tab !== "edit") return html`<${ConnectorView} connector=${connector} tab=${tab} />`;
-      return may("editor", name) ? html`<${FormView} connector=${connector} query=${query} />` : forbidden;
+      return may("editor", name) ? html`<${ConnectorForm} connector=${connector} query=${query} />` : forbidden;
     }
     case "new":
       if (!may("editor")) return forbidden;
-      return name ? html`<${NewConnector} plugin=${name} query=${query} />` : html`<${PluginChooser} />`;
+      return name ? html`<${ConnectorForm} plugin=${name} query=${query} />` : html`<${PluginChooser} />`;
     case "copy":
       if (name) return html`<${CopyView} name=${name} />`;
       return may("editor") ? html`<${CopyForm} />` : forbidden;
