@@ -24,7 +24,7 @@ func (b *banner) print(out io.Writer) {
 Troupe %s: a worker, a Kafka broker and a schema registry in one process, for laptops,
 demonstrations and tests. For production use troupe distributed with Apache Kafka.
 
-  Page      %s/ui/
+  Web UI    %s/ui/
   Kafka     %s
   REST      %s
   Registry  %s

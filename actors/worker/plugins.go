@@ -115,7 +115,7 @@ func (b *builder) classNote(config map[string]string) string {
 		return text
 	}
 	if b.plugin.Location == "" && b.plugin.Yields != nil {
-		return "Troupe's own " + b.plugin.Class + " runs, without Java: the node has no jar of this class"
+		return "Troupe's own " + b.plugin.Class + " runs, without Java"
 	}
 	return ""
 }

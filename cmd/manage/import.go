@@ -169,12 +169,22 @@ func (im *importer) createStopped(ctx context.Context, k *savedConnector) (bool,
 	}
 	state, err := requestedState(ctx, im.call, k.Name)
 	if err == nil && state != stopped {
+		if im.hasFailed(ctx, k.Name) {
+			state = "FAILED"
+		}
 		if im.offsets == offsetsFile || im.offsets == offsetsReset {
 			return false, fmt.Errorf("is %s and keeps its offsets; --replace stops it and changes them", state)
 		}
 		fmt.Fprintf(im.Out, "%s  exists and is %s; unchanged\n", k.Name, state)
 	}
 	return state == stopped, err
+}
+
+// hasFailed reports whether a connector or one of its tasks is known to be FAILED.
+func (im *importer) hasFailed(ctx context.Context, name string) bool {
+	status, err := im.rollout(ctx, name)
+	return err == nil && (status.Connector.State == "FAILED" ||
+		slices.ContainsFunc(status.Tasks, func(t restapi.TaskStatus) bool { return t.State == "FAILED" }))
 }
 
 // placeOffsets writes the chosen offsets of a stopped connector and reads them back.

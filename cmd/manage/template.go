@@ -1,7 +1,6 @@
 package manage
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -182,7 +181,10 @@ func (t *template) paragraph(f cluster.FormField) string {
 	if f.Required {
 		help = "Required. " + help
 	} else if value == "" {
-		key, value = "# "+key, *cmp.Or(t.definition(f.Name).DefaultValue, new(""))
+		key = "# " + key
+		if k := t.definition(f.Name); k.DefaultValue != nil && k.Type != "PASSWORD" {
+			value = *k.DefaultValue
+		}
 	}
 	return fmt.Sprintf("\n# %s\n%s: %q\n", help, key, value)
 }

@@ -53,7 +53,7 @@ function Field({ setting: { definition, value: validated, offers }, draft }) {
         id=${id}
         class=${classes(draft.mask(name, value) !== value && "secret")}
         value=${value}
-        placeholder=${definition.default_value}
+        placeholder=${isPassword ? "" : definition.default_value}
         readOnly=${name === "name" && Boolean(draft.saved.name)}
         spellcheck=${false}
         autocomplete=${isPassword ? "new-password" : "off"}

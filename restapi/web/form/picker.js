@@ -58,7 +58,9 @@ function Choices({ choices, name, single, draft }) {
  */
 export function Picker({ offers, name, draft }) {
   const [open, setOpen] = useState(false);
-  const [{ choices, error }, setResult] = useState(/** @type {{ choices?: Choice[], error?: string }} */ ({}));
+  const [{ choices, error }, setResult] = useState(
+    /** @type {{ choices?: Choice[], error?: string }} */ ({}),
+  );
   const toggle = async () => {
     if (open && !error) return setOpen(false);
     setOpen(true);

@@ -62,7 +62,8 @@ function shortForm({ review, valueOf }, plugin) {
  */
 function isRelevant({ definition: { name, required, importance }, value }, draft, plugin, showAll) {
   const faulty = draft.review?.errors.some(({ setting }) => setting === name);
-  if ((faulty && (draft.submitted || draft.valueOf(name) || !plugin?.form)) || draft.touched.has(name)) return true;
+  if ((faulty && (draft.submitted || draft.valueOf(name) || !plugin?.form)) || draft.touched.has(name))
+    return true;
   if (name === "transforms") return showAll; // its section stands in for it
   if (essentials.includes(name)) return showAll || !plugin?.form;
   if (Object.hasOwn(draft.config, name)) return true;

@@ -32,7 +32,9 @@ function CurrentView({ view, name, tab, query }) {
       const connector = connectors.get(name) ?? edited.current;
       if (!connector) return html`<${MissingConnectorView} name=${name} />`;
       if (tab !== "edit") return html`<${ConnectorView} connector=${connector} tab=${tab} />`;
-      return may("editor", name) ? html`<${ConnectorForm} connector=${connector} query=${query} />` : forbidden;
+      return may("editor", name)
+        ? html`<${ConnectorForm} connector=${connector} query=${query} />`
+        : forbidden;
     }
     case "new":
       if (!may("editor")) return forbidden;

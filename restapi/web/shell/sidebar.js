@@ -22,7 +22,7 @@ export function Sidebar({ view }) {
     <header class="sidebar">
       <a class="brand" href="#/"><img src="icon.svg" alt="" width="28" height="28" />Troupe</a>
       <div class="cluster-name">
-        <strong>${standalone ? "Standalone" : cluster?.group}</strong>
+        <strong>${standalone ? "Single worker" : cluster?.group}</strong>
         <span class="connection ${lostAt ? "bad" : "good"}">${cluster?.node} ${lostAt ? "offline" : "live"}</span>
       </div>
       <nav aria-label="Views">
