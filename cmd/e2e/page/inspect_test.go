@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/troupeio/troupe/internal/testrig/browsertest"
 )
@@ -29,11 +31,7 @@ func inspect(t *testing.T, b *browsertest.Browser, picture string) {
 		}
 		b.Eval(string(axe), nil)
 	}
-	b.Size(375, 700)
-	var width int
-	if b.Eval(`document.documentElement.scrollWidth`, &width); width > 375 {
-		t.Errorf("on a phone the view is %d pixels wide", width)
-	}
+	inspectNarrow(t, b)
 	b.Size(windowWidth, windowHeight)
 	b.Eval(`scrollTo(0, 0)`, nil)
 
@@ -44,10 +42,41 @@ func inspect(t *testing.T, b *browsertest.Browser, picture string) {
 		if b.Eval(fmt.Sprintf(violations, scheme[1]), &found); len(found) > 0 {
 			t.Errorf("axe, in %s: %s", scheme[0], strings.Join(found, "\n"))
 		}
+		keepScreenshot(t, b, scheme[0])
 		if strings.HasSuffix(picture, scheme[0]) && os.Getenv("TROUPE_WRITE_DOCS") != "" {
 			if err := os.WriteFile("docs/web-ui/"+picture+".png", b.Picture(), 0o644); err != nil {
 				t.Fatal(err)
 			}
+		}
+	}
+}
+
+// offScreen is a script that returns the elements that scroll sideways, or that a panel cuts off.
+const offScreen = `[...document.querySelectorAll('html, .panel, .table-scroller, .tabs, .flow, dialog')]
+	.filter(e => e.scrollWidth > e.clientWidth + 1).map(e => e.scrollWidth + ' px: ' + e.outerHTML.slice(0, 200))`
+
+// inspectNarrow checks that phones show the whole width of the current view.
+func inspectNarrow(t *testing.T, b *browsertest.Browser) {
+	t.Helper()
+	for _, width := range []int{375, 390} {
+		b.Size(width, 1100)
+		var found []string
+		// Charts adapt to a new size in the next frame.
+		b.Eval(`new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done))).then(() => `+offScreen+`)`,
+			&found)
+		if len(found) > 0 {
+			t.Errorf("at a width of %d px, content is off the screen:\n%s", width, strings.Join(found, "\n"))
+		}
+	}
+	keepScreenshot(t, b, "narrow")
+}
+
+// keepScreenshot saves the window if TROUPE_TEST_SCREENSHOTS names a directory.
+func keepScreenshot(t *testing.T, b *browsertest.Browser, variant string) {
+	if dir := os.Getenv("TROUPE_TEST_SCREENSHOTS"); dir != "" {
+		name := fmt.Sprintf("%s-%d-%s.png", filepath.Base(t.Name()), time.Now().UnixMilli(), variant)
+		if err := os.WriteFile(filepath.Join(dir, name), b.Picture(), 0o644); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

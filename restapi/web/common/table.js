@@ -24,7 +24,7 @@ export const numberColumn = (title, numberOf) => ({
 });
 
 /**
- * A table that scrolls sideways in a narrow window.
+ * A table whose rows are stacked on a phone, with a label at each cell.
  * @template T
  * @param {object} props
  * @param {Column<T>[]} props.columns
@@ -36,7 +36,9 @@ export function Table({ columns, rows, keyOf, empty = "" }) {
   if (rows.length === 0) return html`<${Empty} title=${empty} />`;
   /** @param {T} row */
   const renderRow = (row) => html`
-    <tr key=${keyOf?.(row)}>${columns.map((column) => html`<td class=${column.class}>${column.cell(row)}</td>`)}</tr>
+    <tr key=${keyOf?.(row)}>
+      ${columns.map((column) => html`<td class=${column.class} data-label=${column.title}>${column.cell(row)}</td>`)}
+    </tr>
   `;
   return html`
     <div class="table-scroller" tabindex="0">

@@ -127,8 +127,8 @@ const sinkColumns = [
 
 /** @type {Column<SourceOffset>[]} */
 const sourceColumns = [
-  { title: "Partition", cell: (partition) => html`<code>${nameOf(partition)}</code>` },
-  { title: "Offset", cell: ({ offset }) => html`<code>${JSON.stringify(offset)}</code>` },
+  { title: "Partition", class: "wide", cell: (partition) => html`<code>${nameOf(partition)}</code>` },
+  { title: "Offset", class: "wide", cell: ({ offset }) => html`<code>${JSON.stringify(offset)}</code>` },
 ];
 
 /** @param {{ connector: Connector, runner: Runner }} props */

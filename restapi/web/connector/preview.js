@@ -4,7 +4,7 @@ import { html } from "../common/html.js";
 import { settingHref } from "../common/router.js";
 
 /** @param {string | null | undefined} text */
-export const preview = (text) => html`<code class="preview">${text}</code>`;
+export const preview = (text) => text && html`<code class="preview">${text}</code>`;
 
 /**
  * Explains the masking of previews, unless the setting has turned it off.

@@ -37,6 +37,17 @@ function NodeDetail({ node }) {
   return html`<small><span class="health">${diagnosis.health}</span>${rate}</small>`;
 }
 
+/**
+ * Names the nodes that feed a node. It replaces the lines on a phone.
+ * @param {{ node: FlowNode }} props
+ */
+function Origins({ node: { incoming } }) {
+  const names = incoming.map(({ from, edge: { lag_records: lag } }) =>
+    lag ? `${from.name} (lag ${formatCompact(lag)})` : from.name,
+  );
+  return names.length > 0 && html`<small class="origins">from ${names.join(", ")}</small>`;
+}
+
 /** @param {{ node: FlowNode, grid: Grid }} props */
 function NodeBox({ node, grid }) {
   const { kind, name } = node;
@@ -47,6 +58,7 @@ function NodeBox({ node, grid }) {
     top: `${node.row * rowHeight}px`,
     width: `${grid.nodeWidth}%`,
     height: `${nodeHeight}px`,
+    "--column": node.column,
   };
   return html`
     <a
@@ -56,7 +68,7 @@ function NodeBox({ node, grid }) {
       title=${diagnosis ? `${name}: ${diagnosis.summary}` : name}
     >
       <${Icon} name=${isTopic ? "topic" : iconOfType(kind)} />
-      <div><strong>${name}</strong><${NodeDetail} node=${node} /></div>
+      <div><strong><bdi>${name}</bdi></strong><${NodeDetail} node=${node} /><${Origins} node=${node} /></div>
     </a>
   `;
 }
@@ -96,13 +108,15 @@ export function Graph({ pipelines }) {
   );
   const links = nodes.flatMap(({ outgoing }) => outgoing);
 
-  const columns = Math.max(3, ...nodes.map(({ column }) => column + 1));
+  const columns = Math.max(2, ...nodes.map(({ column }) => column + 1));
   const nodeWidth = 100 / (columns + (columns - 1) * gap);
   /** @type {Grid} */
   const grid = { nodeWidth, left: ({ column }) => column * nodeWidth * (1 + gap) };
-  const headings = ["Sources", "Topics", "Sinks"].map(
-    (title, column) => html`<span style=${{ left: `${column * nodeWidth * (1 + gap)}%` }}>${title}</span>`,
-  );
+  const headings = ["Sources", "Topics", "Sinks"]
+    .slice(0, columns)
+    .map(
+      (title, column) => html`<span style=${{ left: `${column * nodeWidth * (1 + gap)}%` }}>${title}</span>`,
+    );
   const minWidth = `${columns * minColumnWidth}px`;
 
   return html`
