@@ -114,6 +114,7 @@ type Services struct {
 	API      API
 	Watcher  Watcher
 	Copier   Copier
+	Peeker   Peeker
 	Verifier Verifier
 	Nodes    Nodes       // nil on a worker without a cluster
 	Keys     SessionKeys // nil on a worker without a cluster

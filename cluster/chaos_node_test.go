@@ -401,7 +401,7 @@ func (p peers) Members(ctx context.Context, url string) (generation int32, membe
 	return v.Generation, members, nil
 }
 
-func (p peers) Tap(context.Context, string, string) (*cluster.Tapped, error) {
+func (p peers) Tap(context.Context, string, string, bool) (*cluster.Tapped, error) {
 	return &cluster.Tapped{}, nil
 }
 

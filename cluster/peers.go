@@ -131,7 +131,7 @@ type Peers interface {
 	// Probe asks a node to which nodes its own requests fail, and which users it has.
 	Probe(ctx context.Context, url string) (Probe, error)
 	// Tap asks a node for the samples of its tasks of a connector.
-	Tap(ctx context.Context, url, connector string) (*Tapped, error)
+	Tap(ctx context.Context, url, connector string, unmask bool) (*Tapped, error)
 }
 
 // View is what GET /cluster tells: who is there, who leads, what runs where and why.

@@ -158,7 +158,7 @@ type Watcher interface {
 	// Errors are those of the last day, of all connectors.
 	Errors(ctx context.Context) ([]*RecentError, error)
 	// Tap has a connector's tasks take samples for some seconds, and returns the last ones.
-	Tap(ctx context.Context, name string) (*Tapped, error)
+	Tap(ctx context.Context, name string, unmask bool) (*Tapped, error)
 	// Letters reads a connector's dead letters.
 	Letters(ctx context.Context, name string, q LetterQuery) (Letters, error)
 	// Replay sends dead letters through their connector's pipeline again.
@@ -209,6 +209,7 @@ type PartitionAccount struct {
 // Tapped are the samples that the tasks of a connector have taken last.
 type Tapped struct {
 	Samples []*pipeline.Sample `json:"samples"`
+	Masked  bool               `json:"masked"`
 	Silent  []string           `json:"silent_nodes"`
 }
 

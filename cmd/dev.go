@@ -63,6 +63,7 @@ func runDev(ctx context.Context, d devFlags, files []string, logs *telemetry.Log
 	defer func() { err = errors.Join(err, s.Close()) }()
 	props := dev.Properties(s.Broker.Addr(), d.rest)
 	props[workerconfig.AllowedHosts] = strings.Join(d.Hosts, ",")
+	props[workerconfig.RecordsRegistry] = s.Registry.URL()
 	if d.plugins != "" {
 		props["plugin.path"] = d.plugins
 	}

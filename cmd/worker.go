@@ -65,6 +65,7 @@ func startWorker(ctx context.Context, mode workerconfig.Mode, props map[string]s
 		return nil, fmt.Errorf("the worker's properties are not valid:\n%w", l.resolver.HideIn(wrong))
 	}
 	logs.Hide(func(text string) string { return redact.Names(l.resolver.Hide(text)) })
+	l.rest.UnmaskTap = alone && mode == workerconfig.Distributed // troupe dev
 	defer func() {
 		if err != nil {
 			p.close()
@@ -130,7 +131,7 @@ func (p *process) startREST(ctx context.Context, l loaded, alone bool, logs *tel
 	o.Watch, o.Copier = p.gate.Watch, p.gate.Copier
 	o.Verifier = p.gate.Verifier
 	o.Herder, o.Plugins, o.Loggers, o.Log = p.gate.API, p.plugins, loggers{logs, &p.jars}, logs.Logger(telemetry.LogREST)
-	o.Logs = logs.Recent
+	o.Logs, o.Peeker = logs.Recent, p.gate.Peeker
 	o.AccessLog, o.ServerHeader = logs.Logger(telemetry.LogREST+".requests"), "Troupe/"+version
 	if l.Values.Bool("rest.metrics.enable") {
 		o.Metrics = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -91,6 +91,12 @@ func (g *Gate) Verifier(ctx context.Context) (cluster.Verifier, error) {
 	return s.Verifier, err
 }
 
+// Peeker is the [Options.Peeker] of a gate.
+func (g *Gate) Peeker(ctx context.Context) (cluster.Peeker, error) {
+	s, err := g.await(ctx)
+	return s.Peeker, err
+}
+
 // SessionKeys implements [cluster.SessionKeys]. It returns none while the gate is shut.
 func (g *Gate) SessionKeys() []store.SessionKey {
 	g.mu.Lock()

@@ -855,6 +855,11 @@ paths:
       tags: [connectors]
       summary: Samples of records, after each stage
       description: Tasks take samples for 5 s after each request. Ask again, and leave out the ids that you know.
+      parameters:
+      - name: unmask
+        in: query
+        schema: {type: boolean}
+        description: Show the real values. The audit log records it. The default is true only in troupe dev.
       responses:
         '200':
           description: The last 20 of each task.
@@ -1613,6 +1618,65 @@ paths:
           $ref: '#/components/responses/Failure'
         '503':
           $ref: '#/components/responses/Unavailable'
+  /topics:
+    get:
+      operationId: listTopics
+      tags: [connectors]
+      summary: The topics that the user's connectors may use
+      responses:
+        '200':
+          description: The sorted names, without internal topics.
+          content:
+            application/json:
+              schema: {type: array, items: {type: string}}
+        '500': {$ref: '#/components/responses/Failure'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+  /topics/{topic}/records:
+    parameters:
+    - {name: topic, in: path, required: true, schema: {type: string}}
+    get:
+      operationId: readRecords
+      tags: [connectors]
+      summary: Decoded records of a topic
+      description: The newest committed records, or those from one of offset, time and cursor. The audit log records it.
+      parameters:
+      - {name: limit, in: query, schema: {type: integer, default: 20, minimum: 1, maximum: 200}}
+      - {name: partition, in: query, schema: {type: integer}}
+      - {name: offset, in: query, schema: {type: integer}, description: The first offset in each partition.}
+      - {name: time, in: query, schema: {type: string, format: date-time}}
+      - {name: cursor, in: query, schema: {type: string}, description: The value of next in a response.}
+      responses:
+        '200':
+          description: The records, oldest first.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/RecordPage'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '500': {$ref: '#/components/responses/Failure'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+  /cluster/usage:
+    get:
+      operationId: getUsage
+      tags: [cluster]
+      summary: The CPU and memory of each node's process
+      parameters:
+      - {name: local, in: query, schema: {type: boolean}, description: Report only this node.}
+      responses:
+        '200':
+          description: The nodes that have responded. A worker without a cluster has an empty id.
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  properties:
+                    node: {type: string}
+                    cpu_percent: {type: number, description: 100 is one core.}
+                    cores: {type: integer}
+                    memory_bytes: {type: integer, description: Resident memory.}
+        '500': {$ref: '#/components/responses/Failure'}
+        '503': {$ref: '#/components/responses/Unavailable'}
   /config/tables:
     post:
       operationId: listTables
@@ -2755,8 +2819,44 @@ components:
         seconds:
           type: [number, 'null']
           description: Age of that record, or 0 if there is none. Null if unknown.
+    RecordPart:
+      properties:
+        format: {type: string, enum: ['null', text, binary, json, avro, protobuf, json_schema]}
+        text: {type: string, description: 'Hexadecimal for binary, and JSON for the last four formats.'}
+        size: {type: integer, description: The bytes in Kafka.}
+        truncated: {type: boolean}
+        problem: {type: string, description: Why data that names a schema was not decoded.}
+    RecordPage:
+      properties:
+        next: {type: string, description: The cursor of the following records.}
+        more: {type: boolean, description: Whether offsets follow that cursor.}
+        partial: {type: boolean, description: Whether a limit of time or bytes ended the search.}
+        partitions:
+          type: array
+          items:
+            properties:
+              partition: {type: integer}
+              start: {type: integer}
+              end: {type: integer}
+        records:
+          type: array
+          items:
+            properties:
+              partition: {type: integer}
+              offset: {type: integer}
+              timestamp: {type: integer, description: 'Unix milliseconds, or -1.'}
+              key: {$ref: '#/components/schemas/RecordPart'}
+              value: {$ref: '#/components/schemas/RecordPart'}
+              omitted_headers: {type: integer}
+              headers:
+                type: array
+                items:
+                  properties:
+                    name: {type: string}
+                    value: {$ref: '#/components/schemas/RecordPart'}
     Tapped:
       properties:
+        masked: {type: boolean}
         silent_nodes: {type: array, items: {type: string}}
         samples: {type: array, items: {$ref: '#/components/schemas/Sample'}}
     Sample:

@@ -281,9 +281,9 @@ func (c *Client) Members(ctx context.Context, base string) (generation int32, me
 }
 
 // Tap implements [cluster.Peers].
-func (c *Client) Tap(ctx context.Context, base, connector string) (*cluster.Tapped, error) {
+func (c *Client) Tap(ctx context.Context, base, connector string, unmask bool) (*cluster.Tapped, error) {
 	out := &cluster.Tapped{}
-	return out, c.get(ctx, base, "/connectors/"+url.PathEscape(connector)+"/tap", "", out)
+	return out, c.get(ctx, base, "/connectors/"+url.PathEscape(connector)+"/tap", fmt.Sprint("unmask=", unmask), out)
 }
 
 // Drain implements [cluster.Peers].

@@ -18,6 +18,8 @@ type api struct {
 	login   *loginAPI
 	copies  *copyAPI
 	verify  *verifyAPI
+	records *recordAPI
+	usage   *usageAPI
 
 	redaction *redaction
 	guard     *configGuard
@@ -40,10 +42,13 @@ func newAPI(serving context.Context, o Options, sign *signer, forward *forwarder
 		watch:   watch,
 		cluster: &clusterAPI{runner: run, nodes: o.Nodes, signer: sign, watch: watch, standalone: o.Standalone,
 			users: o.Users},
-		logs:    &logAPI{runner: run, loggers: o.Loggers, logs: o.Logs, herder: o.Herder, nodes: o.Nodes},
-		login:   newLoginAPI(o, forward),
-		copies:  &copyAPI{runner: run, guard: guard, copier: o.Copier},
-		verify:  &verifyAPI{runner: run, redaction: redaction, verifier: o.Verifier},
+		logs:   &logAPI{runner: run, loggers: o.Loggers, logs: o.Logs, herder: o.Herder, nodes: o.Nodes},
+		login:  newLoginAPI(o, forward),
+		copies: &copyAPI{runner: run, guard: guard, copier: o.Copier},
+		verify: &verifyAPI{runner: run, redaction: redaction, verifier: o.Verifier},
+		records: &recordAPI{runner: run, watch: watch, peeker: o.Peeker, internalTopics: o.Limits.InternalTopics,
+			unmaskTap: o.UnmaskTap},
+		usage:   &usageAPI{runner: run, nodes: o.Nodes},
 		metrics: o.Metrics,
 		hasPage: o.Page,
 
@@ -106,7 +111,8 @@ func (a *api) routes() []route {
 			mPost: editor(recordBody(a.watch.importFindings))}},
 		{pattern: "/connectors/{connector}/findings/dismiss", body: []string{mPost},
 			methods: endpoints{mPost: operator(recordBody(redacted(hide, a.watch.dismiss, (*redactor).ownFindings)))}},
-		get("/connectors/{connector}/tap", records(redacted(hide, hide.auditTap(a.watch.tap), (*redactor).allStrings))),
+		get("/connectors/{connector}/tap",
+			records(redacted(hide, hide.auditTap(a.records.tap), (*redactor).allStrings))),
 		get("/connectors/{connector}/dlq",
 			records(revealing(auditlog.Records, redacted(hide, a.watch.letters, (*redactor).letters)))),
 		{pattern: "/connectors/{connector}/dlq/replay", body: []string{mPost},
@@ -126,6 +132,9 @@ func (a *api) routes() []route {
 		get("/connectors/{connector}/history", viewer(configs(hide, a.watch.history, (*redactor).history))),
 		get("/series", anyViewer(a.watch.sparklines)),
 		get("/flow", anyViewer(a.watch.flow)),
+		get("/topics", filtered(access.Editor, a.records.topics)),
+		get("/topics/{topic}/records", filtered(access.Operator, a.records.records)),
+		get("/cluster/usage", anyViewer(a.usage.list)),
 		get("/cluster/instances", admin(a.ownInstances)),
 		get("/cluster/series", admin(a.seriesSince)),
 		get("/connector-plugins", anyViewer(a.plugins.listPlugins)),

@@ -37,13 +37,13 @@ var expectedRoles = map[string][]string{
 		"GET /connectors/{connector}/events", "GET /connectors/{connector}/explain",
 		"GET /connectors/{connector}/offsets", "GET /connectors/{connector}/history",
 		"GET /connectors/{connector}/findings", "GET /connectors/{connector}/verify",
-		"GET /connectors/{connector}/series", "GET /series", "GET /flow",
+		"GET /connectors/{connector}/series", "GET /series", "GET /flow", "GET /cluster/usage",
 	},
 	"operator": {
 		"POST /connectors/{connector}/restart", "POST /connectors/{connector}/tasks/{task:int}/restart",
 		"PUT /connectors/{connector}/stop", "PUT /connectors/{connector}/pause", "PUT /connectors/{connector}/resume",
 		"GET /connectors/{connector}/tap", "GET /connectors/{connector}/dlq", "POST /connectors/{connector}/dlq/replay",
-		"POST /connectors/{connector}/dlq/discard",
+		"POST /connectors/{connector}/dlq/discard", "GET /topics/{topic}/records",
 		"POST /connectors/{connector}/signals", "POST /connectors/{connector}/findings/dismiss",
 		"POST /connectors/{connector}/verify", "DELETE /connectors/{connector}/verify",
 	},
@@ -53,7 +53,7 @@ var expectedRoles = map[string][]string{
 		"PATCH /connectors/{connector}/offsets", "DELETE /connectors/{connector}/offsets",
 		"PUT /connectors/{connector}/topics/reset", "PUT /connector-plugins/{plugin}/config/validate",
 		"GET /connectors/{connector}/remainders", "DELETE /connectors/{connector}/remainders",
-		"POST /config/tables",
+		"POST /config/tables", "GET /topics",
 		"POST /config/check", "POST /connectors/{connector}/findings", "POST /copies", "POST /copies/plan",
 	},
 	"admin": {
@@ -132,6 +132,7 @@ func TestEveryRouteHasARule(t *testing.T) {
 	o := withRoles(Options{Metrics: http.NotFoundHandler(), RequestTimeout: time.Millisecond})
 	o.Copier = NewGate().Copier
 	o.Verifier = NewGate().Verifier
+	o.Peeker = NewGate().Peeker
 	a, h := newAPI(t.Context(), o, nil, nil), handlerOf(o)
 	for _, rt := range append(a.routes(), a.adminRoutes()...) {
 		for method, e := range rt.methods {

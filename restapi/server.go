@@ -65,6 +65,7 @@ type Options struct {
 	ServerHeader  string
 	Standalone    bool // the internal endpoints say so
 	Page          bool // rest.ui.enable
+	UnmaskTap     bool // the tap shows values unless a request has unmask=false
 	Log           *slog.Logger
 	AccessLog     *slog.Logger // nil: none
 
@@ -88,6 +89,7 @@ type Options struct {
 	Herder   func(context.Context) (cluster.API, error)
 	Watch    func(context.Context) (cluster.Watcher, error)
 	Copier   func(context.Context) (cluster.Copier, error)
+	Peeker   func(context.Context) (cluster.Peeker, error)
 	Verifier func(context.Context) (cluster.Verifier, error)
 	Plugins  Plugins
 	Loggers  Loggers

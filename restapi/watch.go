@@ -8,7 +8,7 @@ import (
 	"github.com/troupeio/troupe/cluster/store"
 )
 
-// watchAPI handles the requests that inspect connectors: lag, audit, events, explanations, the tap and dead letters.
+// watchAPI handles the requests that inspect connectors: lag, audit, events, explanations and dead letters.
 type watchAPI struct {
 	runner    *runner
 	watch     func(context.Context) (cluster.Watcher, error)
@@ -186,11 +186,6 @@ func (a *watchAPI) events(w http.ResponseWriter, r *request) {
 // explain answers GET /connectors/{connector}/explain.
 func (a *watchAPI) explain(w http.ResponseWriter, r *request) {
 	a.tell(w, r, func(ctx context.Context, c cluster.Watcher) (any, error) { return c.Explain(ctx, r.vars["connector"]) })
-}
-
-// tap answers GET /connectors/{connector}/tap.
-func (a *watchAPI) tap(w http.ResponseWriter, r *request) {
-	a.tell(w, r, func(ctx context.Context, c cluster.Watcher) (any, error) { return c.Tap(ctx, r.vars["connector"]) })
 }
 
 // recentErrors answers GET /errors.

@@ -6,6 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupeio/troupe/internal/errtext"
+	"github.com/troupeio/troupe/internal/preview"
 )
 
 const (
@@ -36,6 +39,8 @@ type Sample struct {
 	At     time.Time     `json:"at"`
 	Record string        `json:"record"`
 	Stages []SampleStage `json:"stages"`
+
+	unmasked []SampleStage // parallel to Stages, for the requests that may see values
 
 	tap   *Tap
 	index int  // in the batch
@@ -90,7 +95,7 @@ func (t *Tap) Begin(b *Batch, task int, sink bool) {
 		index: b.FirstLive(rand.IntN(len(b.Records)))}
 	b.sample = s
 	r := reportOf(sink, "", b, s.index, "", nil)
-	s.Record = t.printer().Cut(r.Where())
+	s.Record = t.printer(false).Cut(r.Where())
 	b.Show(ReadStage, sink)
 }
 
@@ -114,12 +119,12 @@ func (b *Batch) Show(stage string, raw bool) {
 	switch b.States[s.index] {
 	case Live:
 		if raw {
-			s.Stages = append(s.Stages, s.tap.ofRaw(stage, &b.Raw[s.index]))
+			s.add(func(p preview.Printer) SampleStage { return rawStage(p, stage, &b.Raw[s.index]) })
 		} else {
-			s.Stages = append(s.Stages, s.tap.ofRecord(stage, &b.Records[s.index]))
+			s.add(func(p preview.Printer) SampleStage { return recordStage(p, stage, &b.Records[s.index]) })
 		}
 	case Filtered:
-		s.Stages = append(s.Stages, SampleStage{Stage: stage, Then: "filtered"})
+		s.add(func(preview.Printer) SampleStage { return SampleStage{Stage: stage, Then: "filtered"} })
 		b.EndSample()
 	}
 }
@@ -141,7 +146,9 @@ func (b *Batch) showFailure(i int, stage string, err, fatal error) {
 	if fatal != nil {
 		then = EndsTask
 	}
-	b.sample.Stages = append(b.sample.Stages, SampleStage{Stage: stage, Then: then, Error: b.sample.tap.ofError(err)})
+	b.sample.add(func(p preview.Printer) SampleStage {
+		return SampleStage{Stage: stage, Then: then, Error: p.Cut(p.Message(errtext.Line("", err)))}
+	})
 	b.EndSample()
 }
 

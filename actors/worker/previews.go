@@ -35,7 +35,7 @@ func (v *Previews) Show(ctx context.Context, p preview.Printer, e preview.Excerp
 
 // Tap opens the taps of a connector's tasks on this node, and returns their latest samples. It decodes Avro on the
 // caller's goroutine, which may be any.
-func (w *Worker) Tap(ctx context.Context, connector string) []*pipeline.Sample {
+func (w *Worker) Tap(ctx context.Context, connector string, unmask bool) []*pipeline.Sample {
 	ctx, cancel := context.WithTimeout(ctx, preview.RegistryTimeout)
 	defer cancel()
 	out := []*pipeline.Sample{}
@@ -43,10 +43,11 @@ func (w *Worker) Tap(ctx context.Context, connector string) []*pipeline.Sample {
 		if t.ID.Connector != connector {
 			continue
 		}
-		for _, s := range t.Tap.Look() { // a task with samples was built, and has its previews
-			out = append(out, s.Decoded(func(p preview.Printer, e preview.Excerpt, topic string, isKey bool) string {
-				return t.previews.Load().Show(ctx, p, e, topic, isKey)
-			}))
+		show := func(p preview.Printer, e preview.Excerpt, topic string, isKey bool) string {
+			return t.previews.Load().Show(ctx, p, e, topic, isKey) // a task with samples has its previews
+		}
+		for _, s := range t.Tap.Look() {
+			out = append(out, s.Decoded(unmask, show))
 		}
 	}
 	return out

@@ -67,7 +67,7 @@ type Local interface {
 	// Instances returns the reports of the connector instances on this node that have advice.
 	Instances() []cluster.InstanceReport
 	// Tap returns the latest samples of a connector's tasks on this node.
-	Tap(ctx context.Context, connector string) []*pipeline.Sample
+	Tap(ctx context.Context, connector string, unmask bool) []*pipeline.Sample
 	// Previews returns the previews of the connector with this resolved configuration.
 	Previews(config map[string]string) *worker.Previews
 	// Behind asks Kafka how far a sink connector is behind what is committed.

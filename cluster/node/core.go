@@ -27,11 +27,13 @@ import (
 	"github.com/troupeio/troupe/cluster/herder"
 	"github.com/troupeio/troupe/cluster/history"
 	"github.com/troupeio/troupe/cluster/inspect"
+	"github.com/troupeio/troupe/cluster/peek"
 	"github.com/troupeio/troupe/cluster/plugins"
 	"github.com/troupeio/troupe/cluster/series"
 	"github.com/troupeio/troupe/cluster/status"
 	"github.com/troupeio/troupe/cluster/store"
 	"github.com/troupeio/troupe/cluster/verifier"
+	"github.com/troupeio/troupe/cluster/workerconfig"
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
@@ -161,6 +163,8 @@ func (n *Node) sinkGroups() *herder.KafkaGroups {
 func (n *Node) services(c *Core, l local) cluster.Services {
 	s := cluster.Services{API: c.herder,
 		Copier: &dbcopy.Copier{Herder: c.herder, Configs: c.stores.configs, Plugins: n.Plugins, Topics: l.work}}
+	s.Peeker = peek.New(peek.Options{Configs: c.stores.configs, Plugins: n.Plugins, ActiveTopics: c.herder.Topics,
+		RegistryURL: n.Settings.Values.String(workerconfig.RecordsRegistry), Log: n.Log})
 	o := inspect.Options{Node: n.Worker, WorkerID: n.Worker, Herder: c.herder, Configs: c.stores.configs,
 		Offsets: c.stores.offsets, History: c.stores.history, Plugins: n.Plugins, Local: l,
 		Users: n.Users, Log: n.Logs.Logger(telemetry.LogHerder)}

@@ -53,8 +53,8 @@ func (h local) Instances() []cluster.InstanceReport {
 }
 
 // Tap implements [inspect.Local].
-func (h local) Tap(ctx context.Context, connector string) []*pipeline.Sample {
-	return h.work.Tap(ctx, connector)
+func (h local) Tap(ctx context.Context, connector string, unmask bool) []*pipeline.Sample {
+	return h.work.Tap(ctx, connector, unmask)
 }
 
 // Previews implements [inspect.Local].

@@ -11,6 +11,9 @@ import (
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
 
+// RecordsRegistry is the setting that names the last resort for decoding a topic's records.
+const RecordsRegistry = "rest.records.schema.registry.url"
+
 // Mode is how a worker runs.
 type Mode uint8
 
@@ -76,6 +79,8 @@ var troupeKeys = []configdef.Key{
 			"default is node.state.dir if that is writable, else the temporary directory."},
 	{Name: "rest.ui.enable", Type: configdef.Boolean, Default: "false", Importance: configdef.Medium, Group: "Troupe", Order: 16,
 		Doc: "Whether the REST listeners serve the web UI at /ui/."},
+	{Name: RecordsRegistry, Type: configdef.String, Importance: configdef.Low, Group: "Troupe", Order: 16,
+		Doc: "The schema registry for troupe peek and the web UI's records, if no converter names one."},
 	{Name: "config.history.enable", Type: configdef.Boolean, Default: "true", Importance: configdef.Low,
 		Group: "Troupe", Order: 16, Doc: "Keep the last 20 configurations of each connector for troupe history and " +
 			"troupe rollback, in config.history.topic or in a file next to offset.storage.file.filename."},

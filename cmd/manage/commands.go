@@ -27,6 +27,7 @@ func commands() []*command {
 			least: 1, most: unlimited, flags: letterFlags, run: letters, showsErrors: true, complete: oneConnector},
 		{name: "tap", args: "NAME", help: "print live samples of records, after each stage",
 			least: 1, most: 1, flags: tapFlags, run: tap, showsErrors: true, complete: oneConnector},
+		peekCommand(),
 		{name: "top", args: "[NAME ...]", help: "repeat ls until interrupted",
 			most: unlimited, flags: topFlags, run: top, showsErrors: true, complete: connectorNames},
 		{name: "get", args: "NAME", help: "print a connector's configuration in a form that apply accepts",

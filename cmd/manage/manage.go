@@ -81,7 +81,7 @@ type call struct {
 	count                                      int
 	failed, follow, yes, undo, cluster, nowait bool
 	replayed, replay, discard, cleanup         bool
-	recursive, offline, strict                 bool
+	recursive, offline, strict, unmask         bool
 	newUser, level                             string
 	prune, unset                               []string
 }

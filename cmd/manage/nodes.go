@@ -64,8 +64,9 @@ func nodes(ctx context.Context, c *call) error {
 		}
 		return o
 	}
+	values := printedList(v.Nodes, printed)
 	t := &table{head: []string{"NODE", "STATE", "CONNECTORS", "TASKS", "VERSION", "LABELS", "ADDRESS"},
-		right: map[int]bool{2: true, 3: true}, values: printedList(v.Nodes, printed)}
+		right: map[int]bool{2: true, 3: true}, values: values}
 	for _, n := range v.Nodes {
 		var labels []string
 		for _, k := range slices.Sorted(maps.Keys(n.Labels)) {
@@ -78,11 +79,32 @@ func nodes(ctx context.Context, c *call) error {
 		t.add(name, n.State, fmt.Sprint(n.Connectors), fmt.Sprint(n.Tasks), n.Version, strings.Join(labels, " "), n.URL)
 		t.names = append(t.names, n.ID)
 	}
+	addUsage(ctx, c, t, values)
 	err = c.print(t)
 	if c.output == "table" {
 		printClusterProblems(c, v)
 	}
 	return err
+}
+
+// addUsage appends the CPU and memory to a table of nodes, and to its values.
+func addUsage(ctx context.Context, c *call, t *table, values []object) {
+	var all []restapi.NodeUsage
+	if c.output == "name" || c.get(ctx, "/cluster/usage", &all) != nil { // earlier releases lack the route
+		return
+	}
+	t.right[len(t.head)], t.right[len(t.head)+1] = true, true
+	t.head = append(t.head, "CPU", "MEMORY")
+	for i, id := range t.names {
+		cpu, memory := "-", "-"
+		if j := slices.IndexFunc(all, func(u restapi.NodeUsage) bool { return u.Node == id }); j >= 0 {
+			values[i]["usage"], cpu = all[j].Usage, fmt.Sprintf("%.0f%%", all[j].CPUPercent)
+			if all[j].MemoryBytes > 0 {
+				memory = fmt.Sprintf("%dMB", all[j].MemoryBytes/1e6)
+			}
+		}
+		t.rows[i] = append(t.rows[i], cpu, memory)
+	}
 }
 
 // printClusterProblems names a standstill, nodes with other users, and nodes that can't reach each other.

@@ -15,16 +15,24 @@ import (
 
 func tapFlags(fs *pflag.FlagSet, c *call) {
 	fs.IntVar(&c.count, "count", 0, "exit after `N` samples (default never)")
+	fs.BoolVar(&c.unmask, "unmask", false, "show the real values; the audit log records it")
 }
 
 // tap prints samples of a connector's records as they come.
 func tap(ctx context.Context, c *call) error {
 	name, shown, silent := c.args[0], 0, ""
 	seen := make(map[string]bool)
+	path := at(name) + "/tap"
+	if c.unmask {
+		path += "?unmask=true"
+	}
 	for round := 0; ; round++ {
 		var t cluster.Tapped
-		if err := c.get(ctx, at(name)+"/tap", &t); err != nil && ctx.Err() == nil {
+		if err := c.get(ctx, path, &t); err != nil && ctx.Err() == nil {
 			return err
+		}
+		if round == 0 && t.Masked && c.output == "table" {
+			fmt.Fprintln(c.Err, "Values are masked: letters as x, digits as 9. --unmask shows them.")
 		}
 		if now := strings.Join(t.Silent, ", "); now != silent {
 			if silent = now; now != "" {

@@ -30,7 +30,7 @@ type Excerpt struct {
 // Take returns the excerpt of b.
 func Take(b []byte) Excerpt {
 	e := Excerpt{present: b != nil, size: len(b)}
-	if id, body, ok := wireFormat(b); ok {
+	if id, body, ok := WireFormat(b); ok {
 		if e.schemaID = id; !bytes.HasPrefix(body, []byte("{")) || !json.Valid(body) {
 			if len(body) <= largestAvro {
 				e.body = append([]byte{}, body...)
@@ -53,8 +53,8 @@ func (e Excerpt) Null() bool { return !e.present }
 // NeedsSchema reports whether the data is binary and names its schema in a registry.
 func (e Excerpt) NeedsSchema() bool { return e.schemaID > 0 && e.text == nil }
 
-// wireFormat splits data that begins with the header of a schema registry.
-func wireFormat(b []byte) (id int, body []byte, ok bool) {
+// WireFormat splits data that begins with the header of a schema registry.
+func WireFormat(b []byte) (id int, body []byte, ok bool) {
 	if len(b) < registry.HeaderSize || b[0] != 0 {
 		return 0, nil, false
 	}
@@ -62,6 +62,14 @@ func wireFormat(b []byte) (id int, body []byte, ok bool) {
 	// LongConverter's numbers also begin with a zero byte, and the id would be a part of the number.
 	const smallID = 1 << 16
 	return id, body, err == nil && id > 0 && (len(b) != 8 || id < smallID)
+}
+
+// Payload returns the payload of JsonConverter's envelope, or b if it has none.
+func Payload(b []byte) []byte {
+	if payload, _, ok := openEnvelope(b); ok {
+		return payload
+	}
+	return b
 }
 
 // openEnvelope returns the payload and the schema of JSON that contains its schema.

@@ -57,6 +57,8 @@ func (s *securedCluster) routeSteps(name string) []routeStep {
 		{"editor", "PUT " + c + "/config", 200, config},
 		{"editor", "PATCH " + c + "/config", 200, map[string]string{"tasks.max": "1"}},
 		{"viewer", "GET " + c + "/tasks/{task}/status", 200, nil},
+		{"editor", "GET /topics", 200, nil},
+		{"operator", "GET /topics/{topic}/records", 200, nil},
 		{"operator", "GET " + c + "/tap", 200, nil},
 		{"operator", "GET " + c + "/dlq", 200, nil},
 		{"operator", "POST " + c + "/dlq/replay", 200, map[string]bool{"all": true}},
@@ -127,7 +129,7 @@ func (s *securedCluster) documentedRoutes() (routes []string) {
 func (s *securedCluster) pathOf(route, connector string) (method, path string) {
 	method, path, _ = strings.Cut(route, " ")
 	return method, strings.NewReplacer("{connector}", connector, "{task}", "0", "{plugin}", "FileStreamSink",
-		"{copy}", connector,
+		"{copy}", connector, "{topic}", s.Group+"-in",
 		"{logger}", "root", "{node}", s.follower.ID, "{folder}/{file}", "common/html.js", "{file}", "index.html").Replace(path)
 }
 
@@ -139,7 +141,9 @@ func (s *securedCluster) tryEveryRoute(role string) {
 		if step.role != "" {
 			s.expect(401, "", "", method, path, step.body)
 		}
-		if strings.Contains(step.route, "{connector}") || step.role == "editor" {
+		// The stranger is an editor without topic patterns, whose own connectors may use any topic.
+		if strings.Contains(step.route, "{connector}") || strings.Contains(step.route, "{topic}") ||
+			step.role == "editor" && step.route != "GET /topics" {
 			s.expect(403, "needs the role", "stranger", method, path, step.body)
 		}
 		if slices.Index(roles, role) >= slices.Index(roles, step.role) {

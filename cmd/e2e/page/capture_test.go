@@ -101,4 +101,5 @@ func TestSnapshots(t *testing.T) {
 	}
 
 	checkCopyForm(t, b, c.Follower(), server)
+	checkCaptureForm(t, b, c, server)
 }

@@ -2,7 +2,6 @@ package page
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
@@ -28,12 +27,4 @@ func checkCopyForm(t *testing.T, b *browsertest.Browser, n *harness.Node, server
 	b.Open(n.URL + "/ui/#/")
 	b.See(".copies", `reports[\s\S]*→.*reports\.db`)
 	inspect(t, b, "")
-
-	const class = "io.debezium.connector.postgresql.PostgresConnector"
-	b.Open(n.URL + "/ui/#/new/" + class)
-	b.See(".changes", `troupe\.snapshot\.new\.tables`)
-	template := harness.RunTroupe(t, []string{"TROUPE_URL=" + n.URL}, "new", class)
-	if template.WaitExit(harness.Timeout); !strings.Contains(template.Log(), "\ntroupe.snapshot.new.tables: \"true\"") {
-		t.Errorf("the template lacks the suggested setting:\n%s", template.Log())
-	}
 }

@@ -75,7 +75,9 @@ func (s pageStory) guidedForm(t *testing.T, b *browsertest.Browser) {
 	b.See(".field:has([aria-invalid=true])", "^name")
 
 	b.Type("name", "guided")
-	b.Type("topics", "orders")
+	b.Click("Choose topics")
+	b.See(".choices", `^dead\s+orders\s+products$`)
+	b.ClickOn(".choices label", "orders")
 	b.Type("file", "guided.txt")
 	for _, transform := range []string{"HoistField$Value", "Cast$Value", "Filter"} {
 		b.Choose("Transform", transform)

@@ -86,6 +86,7 @@ func TestPage(t *testing.T) {
 		{"flow", s.flow, "^$"},
 		{"keyboard", s.keyboard, "^$"},
 		{"tap", s.tap, "^$"},
+		{"unmask", s.unmask, "^$"},
 		{"edit", s.edit, "status of 400"},
 		{"history", s.history, "^$"},
 		{"dead letters", s.letters, "^$"},
@@ -130,6 +131,7 @@ func visit(b *browsertest.Browser, name string) {
 func (s pageStory) drain(t *testing.T, b *browsertest.Browser) {
 	b.Click("Nodes")
 	b.See(".moves", `^(?!.*it is new)`)
+	b.See(".nodes", `(\d%.*\d\sMB.*){3}`)
 	b.Click("Drain n2")
 	b.See("output", "n2 is draining, with 0 tasks")
 	b.See("tr", `n2\s+n[13]\s+.*drain`)

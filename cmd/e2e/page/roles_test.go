@@ -41,11 +41,13 @@ func TestPageRoles(t *testing.T) {
 	input := filepath.Join(dir, "in.txt")
 	harness.AppendLines(t, input, "a")
 	var files []string
+	broker, topics := harness.EmbeddedBroker(t), make(map[string]string)
 	for _, name := range []string{"viewed", "operated", "edited", "unseen"} {
-		config := harness.FileSource(name, input, harness.Unique("roles"), "api.password", "sesame")
+		topics[name] = harness.Unique("roles")
+		config := harness.FileSource(name, input, topics[name], "api.password", "sesame")
 		files = append(files, harness.WriteProps(t, config))
 	}
-	w := harness.Launch(t, "standalone", harness.DistributedProps(t, harness.EmbeddedBroker(t),
+	w := harness.Launch(t, "standalone", harness.DistributedProps(t, broker,
 		"offset.storage.file.filename", filepath.Join(dir, "offsets"), "rest.ui.enable", "true",
 		"rest.users.file", usersFile), files...)
 	waitForLoginPrompt(t, w)
@@ -85,6 +87,13 @@ func TestPageRoles(t *testing.T) {
 			t.Errorf("the web UI sent a request that the role forbids: %s", refused)
 		}
 	}
+
+	b.Confirm("Flow", true)
+	harness.TopicValues(t, broker, topics["edited"], 1)
+	b.Open(w.URL + "/ui/#/topics/" + topics["edited"])
+	b.See(".records", "0 in partition")
+	b.Open(w.URL + "/ui/#/topics/" + topics["viewed"])
+	b.See(".records", "needs the role operator")
 }
 
 // TestPageUsersDiffer opens the page of a node without users, beside a node that has some.

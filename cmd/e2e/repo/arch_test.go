@@ -75,6 +75,7 @@ var walls = map[string]map[string]string{
 		"cluster/inspect":     ". store placement plugins herder series history diagnose",
 		"cluster/dbcopy":      ". store plugins herder",
 		"cluster/verifier":    ". store placement plugins herder",
+		"cluster/peek":        ". store plugins",
 		"cluster/history":     "store",
 		"cluster/series":      "",
 		"cluster/diagnose":    ".",

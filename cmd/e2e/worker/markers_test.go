@@ -197,7 +197,7 @@ func (m *markedWorker) checkAuditLog() {
 		}
 		if len(r.Read) > 0 {
 			reads[fmt.Sprint(r.User, " ", r.Path, "?", r.Query, " ", r.Read)] = r.Connector != "" ||
-				slices.Contains(r.Connectors, "team-hook")
+				slices.Contains(r.Connectors, "team-hook") || strings.HasPrefix(r.Path, "/topics/")
 		}
 	}
 	for read, want := range map[string]bool{
@@ -209,6 +209,8 @@ func (m *markedWorker) checkAuditLog() {
 		"editor /connectors/team-capture?export=true [export secrets]": true,
 		"operator /connectors/team-letters/tap? [records]":             true,
 		"operator /connectors/team-letters/dlq? [records]":             true,
+		"operator /connectors/team-hook/tap?unmask=true [records]":     true,
+		"operator /topics/" + m.ownTopic + "/records? [records]":       true,
 		"operator /connectors/team-hook/tap? [records]":                false,
 		"editor /connectors/team-letters/config? [secrets]":            false,
 	} {

@@ -31,7 +31,7 @@ type securedRun struct {
 
 // securedRuns has at least one row for each managing command.
 var securedRuns = []securedRun{
-	{line: "nodes", want: `n1\* +running`, poll: true},
+	{line: "nodes", want: `n1\* +running.* \d+% +\d+MB`, poll: true},
 	{line: "plugins", want: `FileStreamSink`},
 	{line: "new CsvSink", want: `(?m)^topics:`},
 	{line: "new JdbcSource", want: `(?ms)^connection.url:.*^mode:`},
@@ -45,6 +45,7 @@ var securedRuns = []securedRun{
 	{line: "why sink", want: `sink is [A-Z]+`},
 	{line: "get sink", want: `"file": "out"`},
 	{line: "lag sink", want: `TOPIC +0 +2 +2 +0`, poll: true},
+	{line: "peek TOPIC", want: `TOPIC-0@1 .*\n  value `},
 	{line: "audit sink", want: `PARTITION`},
 	{line: "events sink", want: `created +by alice`},
 	{line: "dlq sink", want: `VALUE_CONVERTER`, poll: true},

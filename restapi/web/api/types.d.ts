@@ -386,6 +386,39 @@ export interface Plugin {
   inert?: string[];
 }
 
+export interface RecordPart {
+  format: string;
+  text: string;
+  size: number;
+  truncated?: boolean;
+  problem?: string;
+}
+
+export interface TopicRecord {
+  partition: number;
+  offset: number;
+  timestamp: number;
+  key: RecordPart;
+  value: RecordPart;
+  headers: { name: string; value: RecordPart }[];
+  omitted_headers?: number;
+}
+
+export interface RecordPage {
+  records: TopicRecord[];
+  partitions: { partition: number; start: number; end: number }[];
+  next: string;
+  more: boolean;
+  partial: boolean;
+}
+
+export interface NodeUsage {
+  node: string;
+  cpu_percent: number;
+  cores: number;
+  memory_bytes?: number;
+}
+
 export interface FormField {
   name: string;
   required: boolean;

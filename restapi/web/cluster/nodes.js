@@ -12,6 +12,7 @@ import { html } from "../common/html.js";
 import { ConnectorLink, Empty, Loading, Notice, Panel, TimeAgo, ViewHeader } from "../common/layout.js";
 import { StateBadge } from "../common/status.js";
 import { numberColumn, Table } from "../common/table.js";
+import { useUsageColumns } from "./usage.js";
 
 const shownMoves = 50;
 
@@ -56,6 +57,7 @@ function NodeTable({ cluster, runner }) {
   const columns = [
     { title: "Node", cell: nameCell },
     { title: "State", cell: ({ state }) => html`<${StateBadge} state=${state} />` },
+    ...useUsageColumns(),
     numberColumn("Connectors", (node) => node.connectors),
     numberColumn("Tasks", (node) => node.tasks),
     numberColumn("Capacity", (node) => node.capacity),
@@ -99,7 +101,9 @@ function NodeProblems({ cluster }) {
 }
 
 function Standalone() {
+  const columns = [{ title: "Node", cell: () => location.host }, ...useUsageColumns()];
   return html`
+    <${Panel}><${Table} columns=${columns} rows=${[{ id: "" }]} /><//>
     <${Panel}>
       <${Empty} icon="nodes" title="This worker runs alone">
         <p>Workers that you start with <code>troupe distributed</code> form a cluster.</p>
@@ -120,7 +124,7 @@ export function NodesView() {
     <${ViewHeader} title="Nodes" subtitle="${plural(cluster.nodes.length, "node")} in the group ${cluster.group}" />
     <${NodeProblems} cluster=${cluster} />
     <${ActionResult} runner=${runner} />
-    <${Panel}><${NodeTable} cluster=${cluster} runner=${runner} /><//>
+    <${Panel} class="nodes"><${NodeTable} cluster=${cluster} runner=${runner} /><//>
     <${Panel} title="Last moves" class="moves">
       <${Table} columns=${moveColumns} rows=${moves} empty="No task has moved between nodes" />
     <//>

@@ -12,7 +12,7 @@ import { Empty, ErrorNotice, Panel, SilentNodes, TimeAgo } from "../common/layou
 import { StateBadge } from "../common/status.js";
 import { Table } from "../common/table.js";
 import { useState } from "../vendor/hooks.js";
-import { MaskingNote, preview } from "./preview.js";
+import { preview } from "./preview.js";
 
 const shownSamples = 20;
 
@@ -39,8 +39,17 @@ function SamplePanel({ sample: { task, at, record, stages } }) {
 /** @param {{ connector: Connector }} props */
 export function TapTab({ connector }) {
   const [held, setHeld] = useState(/** @type {Sample[] | undefined} */ (undefined));
-  /** @type {Resource<{ samples: Sample[], silent_nodes: string[] }>} */
-  const { data, error } = useResource(!held && `${connectorPath(connector.name)}/tap`, { seconds: 1 });
+  const [unmask, setUnmask] = useState(/** @type {boolean | undefined} */ (undefined)); // at first the node's default
+  const path = `${connectorPath(connector.name)}/tap${unmask === undefined ? "" : `?unmask=${unmask}`}`;
+  /** @type {Resource<{ samples: Sample[], silent_nodes: string[], masked: boolean }>} */
+  const { data, error } = useResource(!held && path, { seconds: 1 });
+  const showsValues = unmask ?? data?.masked === false;
+  const valuesSwitch = html`
+    <label class="check">
+      <input type="checkbox" checked=${showsValues} onChange=${() => setUnmask(!showsValues)} />Show values
+    </label>
+    ${data?.masked && html`<p class="muted note">Letters appear as x, digits as 9. Showing values is audited.</p>`}
+  `;
   const samples =
     held ?? data?.samples.toSorted((a, b) => latestFirst(a.at, b.at)).slice(0, shownSamples) ?? [];
   const waiting = html`
@@ -55,7 +64,7 @@ export function TapTab({ connector }) {
       <button onClick=${() => setHeld(held ? undefined : samples)}>
         <${Icon} name=${held ? "play" : "pause"} />${held ? "Continue" : "Hold"}
       </button>
-      <${MaskingNote} connector=${connector} setting="tap.preview" />
+      ${!held && !/text/i.test(connector.config["tap.preview"] ?? "") && valuesSwitch}
     </div>
     <${ErrorNotice} error=${error} />
     <${SilentNodes} nodes=${data?.silent_nodes} />

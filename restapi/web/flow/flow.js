@@ -13,7 +13,7 @@ import {
   SilentNodes,
   ViewHeader,
 } from "../common/layout.js";
-import { setQuery } from "../common/router.js";
+import { setQuery, topicHref } from "../common/router.js";
 import { useMemo, useState } from "../vendor/hooks.js";
 import { Graph } from "./graph.js";
 import { pipelinesOf } from "./layout.js";
@@ -31,7 +31,8 @@ function Pipelines({ flow, filter }) {
   const matching = all.filter((nodes) => nodes.some(({ name }) => name.toLowerCase().includes(wanted)));
   if (matching.length === 0) {
     const title = all.length > 0 ? "No connector or topic matches the filter" : "There are no connectors yet";
-    return html`<${Empty} icon="flow" title=${title} />`;
+    const link = wanted && html`<a href=${topicHref(filter.trim())}>Open the topic of that name</a>`;
+    return html`<${Empty} icon="flow" title=${title}>${link}<//>`;
   }
   const more = html`
     <div class="panel-text">

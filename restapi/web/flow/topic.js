@@ -19,15 +19,17 @@ import { numberColumn, Table } from "../common/table.js";
 import { useFlow } from "./flow.js";
 import { Graph } from "./graph.js";
 import { pipelinesOf } from "./layout.js";
+import { Records } from "./records.js";
 
 const roles = { writes: "writes", reads: "reads", dead_letters: "writes its dead-letter records" };
 
 /** @param {{ flow: Flow, name: string }} props */
 function TopicDetails({ flow, name }) {
-  const { connectors } = useApp();
+  const { connectors, may } = useApp();
+  const records = may("operator") && html`<${Records} topic=${name} />`;
   const topic = flow.topics.find((other) => other.name === name);
   if (!topic)
-    return html`<${Panel}><${Empty} icon="topic" title="No connector writes or reads this topic" /><//>`;
+    return html`<${Panel}><${Empty} title="No connector writes or reads this topic" /><//>${records}`;
 
   const edges = flow.edges.filter((edge) => edge.topic === name);
   const readers = edges.filter(({ kind }) => kind === "reads");
@@ -62,6 +64,7 @@ function TopicDetails({ flow, name }) {
       <${Tile} label="Lag" value=${lag} note="of all readers" />
     </div>
     <${Panel}><${Graph} pipelines=${pipelinesOf(neighborhood)} /><//>
+    ${records}
     <${Panel} title="Connectors"><${Table} columns=${columns} rows=${[...writers, ...readers]} /><//>
   `;
 }

@@ -41,14 +41,16 @@ function allSettings({ review, config, touched }, plugin, search) {
  * @param {Plugin | undefined} plugin
  * @returns {Setting[]}
  */
-function shortForm({ review, valueOf }, plugin) {
+function shortForm({ review, saved, valueOf }, plugin) {
   if (!plugin?.form) return [];
   const isAlias = plugin.also.includes(valueOf("connector.class")); // it lacks some settings
   const nameField = { name: "name", required: true, help: "A name that no other connector has.", offers: "" };
   return [nameField, ...plugin.form].flatMap(({ name, required, help, offers }) => {
     const declared = review?.settings.get(name);
     const definition = { ...declared?.definition, name, required, documentation: help, group: "Settings" };
-    if (required) definition.default_value = null;
+    // A stored connector may rely on a default, such as the name of its slot, that a new one should not use.
+    if (saved.name && !Object.hasOwn(saved, name)) definition.required = false;
+    else if (required) definition.default_value = null;
     return isAlias && !declared ? [] : [{ ...declared, definition, offers }];
   });
 }
