@@ -36,6 +36,8 @@ type Sender struct {
 	end  context.CancelFunc
 	wg   sync.WaitGroup
 
+	batches *batchSender // nil without Batches
+
 	turn    sync.Mutex // held by who hands records to the client
 	client  atomic.Pointer[kgo.Client]
 	lone    atomic.Pointer[kgo.Client] // sends single records that are over a batch's limit; nil: none did yet
@@ -80,6 +82,9 @@ type SenderConfig struct {
 	// Whole says that the records are of transactions, which belong to one client: the sender
 	// neither replaces it nor uses another.
 	Whole bool
+	// Batches reports whether the value of each record is a whole recordbatch.Batch. Its promise gets the base offset,
+	// or -1 if the batch's records are not consecutive. All errors go to Fail.
+	Batches bool
 	// Plugins are notified of each record's result; see [Sender.Prepare]. The sender does not stop them.
 	Plugins *ProducerPlugins
 }
@@ -127,7 +132,9 @@ func NewSender(ctx context.Context, c SenderConfig) *Sender {
 	s.life, s.end = context.WithCancel(ctx)
 	s.client.Store(c.Client)
 	s.next()
-	if acks, _ := c.Client.OptValue(kgo.RequiredAcks).(kgo.Acks); acks != kgo.NoAck() {
+	if c.Batches {
+		s.batches = newBatchSender(s)
+	} else if acks, _ := c.Client.OptValue(kgo.RequiredAcks).(kgo.Acks); acks != kgo.NoAck() {
 		c.Line.listen(s) // without acknowledgements there are no answers
 	}
 	return s
@@ -148,6 +155,10 @@ func (s *Sender) next() {
 // called once or more often: it must give a record that failed to [Sender.Again] first,
 // and has the last word only when that returns false.
 func (s *Sender) Produce(rec *kgo.Record, promise func(*kgo.Record, error)) {
+	if s.batches != nil {
+		s.batches.produce(rec, promise)
+		return
+	}
 	if ms := rec.Timestamp.UnixMilli(); !rec.Timestamp.IsZero() && ms > lastMilli {
 		promise(rec, &RefusedError{Err: kerr.InvalidTimestamp, Text: fmt.Sprintf("Timestamp %d of message is after the year 2262; is it in microseconds?", ms)})
 		return
@@ -263,7 +274,7 @@ func (s *Sender) resend(m failure) {
 
 // Idle reports whether every record is acknowledged or has failed for good.
 func (s *Sender) Idle() bool {
-	if s.client.Load().BufferedProduceRecords() > 0 {
+	if s.client.Load().BufferedProduceRecords() > 0 || s.batches != nil && s.batches.pending.Load() > 0 {
 		return false
 	}
 	s.mu.Lock()
@@ -273,6 +284,9 @@ func (s *Sender) Idle() bool {
 
 // Flush waits until every record is acknowledged or has failed for good.
 func (s *Sender) Flush(ctx context.Context) error {
+	if s.batches != nil {
+		return s.batches.flush(ctx)
+	}
 	for {
 		if err := s.client.Load().Flush(ctx); err != nil {
 			return err

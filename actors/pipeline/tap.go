@@ -99,6 +99,16 @@ func (t *Tap) Begin(b *Batch, task int, sink bool) {
 	b.Show(ReadStage, sink)
 }
 
+// WantsSample reports whether [Tap.Begin] would take a sample now.
+func (t *Tap) WantsSample() bool {
+	if t == nil || !t.open.Load() {
+		return false
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.Since(t.last) >= tapEvery
+}
+
 func (t *Tap) due() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

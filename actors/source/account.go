@@ -22,7 +22,7 @@ func (e *ledgerEntry) tally(to int) stats.Account {
 	}
 	from := e.taken
 	f, a := e.batch, stats.Account{In: int64(to - from)}
-	if e.records == nil && f.dropped.Load() == 0 {
+	if e.records == nil && f.dropped.Load() == 0 && f.surplus == nil {
 		a.Acknowledged = f.settledIn(from, to)
 		return a
 	}
@@ -35,6 +35,9 @@ func (e *ledgerEntry) tally(to int) stats.Account {
 			a.Filtered++
 		case f.batch.States[i] == pipeline.Skipped:
 			a.Failed++
+		case f.surplus != nil:
+			a.In += int64(f.surplus[i])
+			a.Acknowledged += int64(f.surplus[i]) + 1
 		default:
 			a.Acknowledged++
 		}

@@ -70,6 +70,7 @@ type inflight struct {
 	left        atomic.Int64
 	dropped     atomic.Int64 // filtered, skipped or only an offset; the rest is acknowledged
 	n           int
+	surplus     surplus
 	offsetsOnly int                 // the entries among n that are not records
 	number      int64               // of the batch, as Poll returned them
 	first       int64               // how many entries the ledger took before it
@@ -259,7 +260,7 @@ func (f *inflight) isSettled(i int32) bool { return f.settled[i/64].Load()&(1<<(
 // close ends the account of a settled batch: its slots may be used again.
 func (f *inflight) close() {
 	l := f.ledger
-	l.Acked.Add(int64(f.n) - f.dropped.Load())
+	l.Acked.Add(int64(f.n) + f.surplus.sum() - f.dropped.Load())
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i, e := range f.entries {

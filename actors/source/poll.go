@@ -123,14 +123,16 @@ func (r *sourceRun) dispatch(recs []data.Record, polled time.Time) {
 	if r.parts.Load().Originals || r.records {
 		b.Originals = append([]data.Record(nil), recs...)
 	}
+	more := r.parts.Load().surplusOf(recs)
 	if last >= 0 {
-		r.admit(b, recs[last].Timestamp)
+		r.admit(b, int64(b.Live())+more.sum(), recs[last].Timestamp)
 	} else {
 		r.run.Credit().AdmitOffsets(b)
 	}
 	r.ahead.Take(aheadOf(b))
 	f := r.ledger.add(b, r.delivery.settled)
-	f.number, f.continued = r.batches, r.continued
+	r.ledger.In.Add(more.sum())
+	f.number, f.continued, f.surplus = r.batches, r.continued, more
 	if !f.continued {
 		r.batches++
 	}
@@ -139,14 +141,14 @@ func (r *sourceRun) dispatch(recs []data.Record, polled time.Time) {
 }
 
 // admit counts, charges and traces a batch with records. newest is the timestamp of its last record.
-func (r *sourceRun) admit(b *pipeline.Batch, newest int64) {
+func (r *sourceRun) admit(b *pipeline.Batch, records, newest int64) {
 	if newest <= 0 {
 		newest = time.Now().UnixMilli()
 	}
-	r.Metrics.Polled.Add(int64(b.Live()))
+	r.Metrics.Polled.Add(records)
 	r.Metrics.Newest.Store(newest)
 	r.Metrics.Batches.Add(1)
-	stats.StoreMax(&r.Metrics.BatchMax, int64(b.Live()))
+	stats.StoreMax(&r.Metrics.BatchMax, records)
 	r.run.Credit().Admit(b)
 	if r.run.Spans() != nil {
 		b.Trail = r.run.Spans().Begin(pipeline.Origin{Begun: time.Now(), Topic: topicOf(b), Partition: data.NoPartition,
@@ -210,7 +212,7 @@ func (r *sourceRun) send(recs []data.Record, polled time.Time) {
 // paced sends records on their way and has the throttle know.
 func (r *sourceRun) paced(recs []data.Record, polled time.Time) {
 	if r.Throttle.Enabled() {
-		var count int
+		count := int(r.parts.Load().surplusOf(recs).sum())
 		var bytes int64
 		for i := range recs {
 			if !recs[i].OffsetOnly {

@@ -60,7 +60,7 @@ func (r *sourceRun) produce(b *pipeline.Batch) error {
 	if b.Trail != nil {
 		b.Trail.Step("send", topicOf(b), b.Live()) // it ends when Kafka has acknowledged all
 	}
-	if b.Trail != nil && restore == nil {
+	if b.Trail != nil && !r.parts.Load().keepsRecords() {
 		if l := b.Trail.Lead(b); l.All != nil || l.Own != nil {
 			leads = &l
 		}
@@ -100,7 +100,7 @@ const leaseEvery = 64
 // produceSome produces the live records; states nil means that all are, and leads
 // that no trace is led on.
 func (r *sourceRun) produceSome(raws []pipeline.Raw, slab *slab, states []pipeline.State, leads *pipeline.Leads) error {
-	last, restores := "", r.parts.Load().Restore != nil
+	last, restores := "", r.parts.Load().keepsRecords()
 	sender, promise := r.sender.Load(), slab.promise
 	var held []*kgo.Record // for the producer's plugins, which take a whole batch
 	// Consecutive records with the same list of headers also share the client's list.
@@ -232,7 +232,7 @@ func (r *sourceRun) retire(f *inflight) {
 		r.pool.Slabs.Put(f.slab.recs)
 		b.ReleaseValues()
 	}
-	r.Metrics.Written.Add(int64(f.n) - f.dropped.Load())
+	r.Metrics.Written.Add(int64(f.n) + f.surplus.sum() - f.dropped.Load())
 	r.Metrics.Active.Store(r.ledger.Active())
-	r.run.Credit().Finish(b, f.n-f.offsetsOnly, &r.pool)
+	r.run.Credit().Finish(b, f.n+int(f.surplus.sum())-f.offsetsOnly, &r.pool)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupeio/troupe/actors/deadletter"
@@ -59,6 +60,11 @@ type Parts struct {
 	Topics     TopicEnsurer                 // nil: left to the broker
 	// Restore is set if the records must reach Kafka unchanged: they get no trace headers, and keep the timestamp -1.
 	Restore Destination
+	// Mirrors reports whether the task copies another cluster's topics. Its records stay unchanged as with Restore, and
+	// it waits for a missing right to write.
+	Mirrors bool
+	// Batches is [kafkaclient.SenderConfig.Batches]. It excludes transforms, transactions and tolerated errors.
+	Batches bool
 	// Connection returns the producer's [kafkaprops.Connection], for the plugin's own clients; nil: there is none.
 	Connection func() map[string]string
 	// JarVersion is the version of the connector's class on plugin.path, or "".
@@ -74,6 +80,8 @@ type Parts struct {
 	// calls into them.
 	Release func(context.Context) error
 }
+
+func (p *Parts) keepsRecords() bool { return p.Restore != nil || p.Mirrors }
 
 // Spec is the configuration of a source task, which outlives its runs.
 type Spec struct {
@@ -201,6 +209,10 @@ func (r *sourceRun) stageFailed(err error) bool {
 
 // failStages reports a failure after which records in flight won't be acknowledged.
 func (r *sourceRun) failStages(err error) {
+	if errors.Is(err, kerr.TopicAuthorizationFailed) && r.parts.Load().Mirrors {
+		err = &connectors.Error{JavaClass: connectors.ConnectException, Class: connectors.Transient,
+			Msg: "the target cluster does not allow the copy yet", Cause: err}
+	}
 	r.cutOnce.Do(func() { close(r.cut) })
 	r.run.Fail(err)
 }
@@ -255,7 +267,8 @@ func (r *sourceRun) discard(parts *Parts) {
 func (r *sourceRun) prepare(ctx context.Context, parts *Parts) error {
 	r.sender.Store(kafkaclient.NewSender(r.run.Context(), kafkaclient.SenderConfig{Client: parts.Client, Line: parts.Line,
 		Log: r.Log, MaxRecord: parts.MaxRecord, MaxBlock: parts.MaxBlock, Delivery: parts.Delivery, Plugins: parts.Plugins,
-		Whole: r.Transactions != nil, Fail: func(err error) { r.failStages(kafkaclient.SendError(err)) }}))
+		Whole: r.Transactions != nil, Batches: parts.Batches,
+		Fail: func(err error) { r.failStages(kafkaclient.SendError(err)) }}))
 	parts.Errors.Waiting = r.run.Waits().SetRecordRetry
 	parts.DLQ.OnLoss(r.run.Fail)
 	r.clientID = kafkaclient.ClientID(parts.Client)
@@ -295,6 +308,10 @@ func hasOnlyOffsets(b *pipeline.Batch) bool {
 
 func (r *sourceRun) transform(b *pipeline.Batch) error {
 	if hasOnlyOffsets(b) {
+		return nil
+	}
+	if r.parts.Load().Batches {
+		tapBatch(r.Tap, b, r.ID.Task)
 		return nil
 	}
 	r.Tap.Begin(b, r.ID.Task, false)

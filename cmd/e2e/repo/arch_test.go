@@ -21,6 +21,7 @@ var floors = []string{"codec", "connectors", "actors", "cluster", "restapi", "cm
 
 // kafkaUsers create Kafka clients. The connectors among them take their options from internal/kafkaprops.
 var kafkaUsers = []string{"actors", "cluster", "cmd/doctor", "cmd/dev", "internal/kafkaprops", "internal/kafkajob",
+	"internal/recordbatch", "connectors/mirror",
 	"connectors/internal/cdc", "connectors/mysqlcdc", workerTest}
 
 // searchServer signs requests with SigV4.
@@ -76,6 +77,7 @@ var walls = map[string]map[string]string{
 		"cluster/dbcopy":      ". store plugins herder",
 		"cluster/verifier":    ". store placement plugins herder",
 		"cluster/peek":        ". store plugins",
+		"cluster/mirrors":     ". store plugins herder",
 		"cluster/history":     "store",
 		"cluster/series":      "",
 		"cluster/diagnose":    ".",
@@ -102,7 +104,8 @@ const s3Store = "connectors/s3/internal/store"
 const workerTest = "connectors/connectortest/workertest"
 
 // connectorFamilies are the folders of connectors that hold connectors.
-var connectorFamilies = []string{"file", "csv", "jsonlines", "jdbc", "probe", "pgcdc", "mysqlcdc", "s3", "search", "jar",
+var connectorFamilies = []string{"mirror",
+	"file", "csv", "jsonlines", "jdbc", "probe", "pgcdc", "mysqlcdc", "s3", "search", "jar",
 	"httpsink"}
 
 // connectorOf returns the family that a package belongs to, or "". The file connectors' libraries belong to none.

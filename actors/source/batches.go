@@ -1,0 +1,60 @@
+package source
+
+import (
+	"github.com/troupeio/troupe/actors/pipeline"
+	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/internal/recordbatch"
+)
+
+// With [Parts.Batches], each entry of a poll carries a whole Kafka batch. It is one entry of the ledger, and counts as
+// its records. No stage drops such an entry.
+
+// surplus has, for each entry of a poll, the number of its records beyond the first. It is nil without batches.
+type surplus []int32
+
+func (p *Parts) surplusOf(entries []data.Record) (s surplus) {
+	if !p.Batches {
+		return nil
+	}
+	s = make(surplus, len(entries))
+	for i := range entries {
+		if !entries[i].OffsetOnly {
+			s[i] = recordbatch.Batch(entries[i].Value.Bytes()).Count() - 1
+		}
+	}
+	return s
+}
+
+func (s surplus) sum() (n int64) {
+	for _, more := range s {
+		n += int64(more)
+	}
+	return n
+}
+
+// tapBatch shows one decoded record to the tap.
+func tapBatch(tap *pipeline.Tap, b *pipeline.Batch, task int) {
+	if !tap.WantsSample() {
+		return
+	}
+	shown := b.Records[b.FirstLive(0)]
+	decoded, _ := recordbatch.Batch(shown.Value.Bytes()).Decode(0) // the broker refuses a malformed batch
+	if len(decoded) == 0 {
+		return
+	}
+	last := decoded[len(decoded)-1] // the entry has its offset
+	valueOf := func(b []byte) data.Value {
+		if b == nil {
+			return data.Null
+		}
+		return data.OfBytes(b)
+	}
+	shown.Key, shown.Value, shown.Timestamp = valueOf(last.Key), valueOf(last.Value), recordbatch.Timestamp(last)
+	for _, h := range last.Headers {
+		shown.Headers = shown.Headers.With(data.Header{Key: h.Key, Schema: data.OptionalBytesSchema, Value: valueOf(h.Value)})
+	}
+	sample := &pipeline.Batch{Records: []data.Record{shown}}
+	sample.Reset(1)
+	tap.Begin(sample, task, false)
+	sample.EndSample()
+}

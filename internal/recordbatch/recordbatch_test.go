@@ -1,0 +1,72 @@
+package recordbatch
+
+import (
+	"bytes"
+	"hash/crc32"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+var value = strings.Repeat("value", 50)
+
+func legacyMessage() Batch {
+	b := Batch((&kmsg.MessageV1{Offset: 7, Magic: 1, Timestamp: 1234, Value: []byte(value)}).AppendTo(nil))
+	b.setInt32(lengthAt, int32(len(b)-leaderEpochAt))
+	b.setInt32(leaderEpochAt, int32(crc32.ChecksumIEEE(b[magicAt:])))
+	return b
+}
+
+func stamped(t testing.TB, codec kgo.CompressionCodecType) Batch {
+	records, err := legacyMessage().Records()
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := Encode(append(records, Record{Timestamp: -1, body: records[0].body}), codec)
+	b.Stamp(5, 6, 7)
+	return b
+}
+
+func TestEncode(t *testing.T) {
+	for _, codec := range []kgo.CompressionCodecType{kgo.CodecGzip, kgo.CodecLz4, kgo.CodecZstd} {
+		b, _, err := Next(stamped(t, codec))
+		if err != nil || !b.CanPass() || b.Codec() != codec || b.MaxTimestamp() != 1234 {
+			t.Fatalf("%v: %x, %v", codec, b, err)
+		}
+		got, err := b.Decode(0)
+		if err != nil || len(got) != 2 || Timestamp(got[0]) != 1234 || Timestamp(got[1]) != -1 || got[1].Offset != 1 ||
+			got[1].Key != nil || string(got[1].Value) != value || got[1].ProducerID != 5 || got[1].ProducerEpoch != 6 {
+			t.Errorf("%v: %+v, %v", codec, got, err)
+		}
+	}
+}
+
+func TestNext(t *testing.T) {
+	b := stamped(t, kgo.CodecLz4)
+	if got, _, err := Next(b[:len(b)-1]); got != nil || err != nil {
+		t.Errorf("a partial batch gives %x, %v", got, err)
+	}
+	b[len(b)-1]++
+	if _, _, err := Next(b); err == nil {
+		t.Error("a damaged batch is accepted")
+	}
+}
+
+func FuzzBatch(f *testing.F) {
+	f.Add([]byte(legacyMessage()))
+	f.Add([]byte(stamped(f, kgo.CodecLz4)))
+	f.Fuzz(func(t *testing.T, fetched []byte) {
+		if fetched = bytes.Clone(fetched); len(fetched) >= headerSize && !Batch(fetched).IsLegacy() {
+			Batch(fetched).Stamp(1, 1, 1) // so that the checksum is right
+		}
+		b, _, _ := Next(fetched)
+		if b == nil {
+			return
+		}
+		if records, _ := b.Records(); len(records) > 0 && !Encode(records, b.Codec()).CanPass() {
+			t.Error("an encoded batch cannot pass")
+		}
+	})
+}
