@@ -69,6 +69,7 @@ const outsideFolders = "outside the folders that connectors may"
 var notOpened = []string{
 	"topics.dir", "partitioner.max.open.files", "partition.field.format.path", // of objects in a bucket
 	"kerberos.keytab.path",           // needs the jar
+	"offset-syncs.topic.location",    // a cluster
 	"routing.type.record.value.path", // of a field
 }
 
@@ -102,6 +103,7 @@ func TestEveryPathSettingIsConfined(t *testing.T) {
 			}
 		}
 	}
+	try(map[string]string{"name": "c", "connector.class": "MirrorSource"}, "source.cluster.ssl.keystore.location", "PATH")
 	source := map[string]string{"name": "c", "connector.class": "FileStreamSource", "topic": "t"}
 	for _, kind := range []kafkaprops.Kind{kafkaprops.Producer, kafkaprops.Consumer, kafkaprops.Admin} {
 		prefix := kafkaprops.OverridePrefix(kind)

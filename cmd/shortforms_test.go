@@ -21,6 +21,8 @@ func formInput(class, setting string) string {
 		return "http://127.0.0.1:1"
 	case setting == "database.server.id":
 		return "5400"
+	case strings.HasSuffix(setting, ".cluster.bootstrap.servers"):
+		return "127.0.0.1:1"
 	case setting == "mode":
 		return "bulk"
 	case strings.Contains(setting, "history"):

@@ -92,7 +92,8 @@ func CheckInterval(workerProps, config map[string]string, flush time.Duration) e
 
 // transactional makes the producer of a source task that writes in transactions, and what
 // makes its topics.
-func (b *builder) transactional(ctx context.Context, p *parts, topics source.TopicEnsurer) (kafkaclient.SenderConfig, source.TopicEnsurer, error) {
+func (b *builder) transactional(ctx context.Context, p *parts, task connectors.SourceTask,
+	topics source.TopicEnsurer) (kafkaclient.SenderConfig, source.TopicEnsurer, error) {
 	clientID := "connector-producer-" + b.id.String()
 	props, warnings := kafkaprops.TransactionalProducerProps(b.w.Props, p.config, clientID, TransactionalID(b.w.Group, b.id))
 	for _, w := range warnings {
@@ -102,8 +103,15 @@ func (b *builder) transactional(ctx context.Context, p *parts, topics source.Top
 		b.common.Log.Warn(err.Error()) // a stored configuration still runs
 	}
 	sizes := &batchSizes{next: topics, most: make(map[string]int32)}
+	anySize := copyingDefaults(task, props)
+	if anySize {
+		props[requestSizeProperty] = strconv.Itoa(copiedRecordBytes)
+	}
 	producer, err := b.producer(ctx, p, props, clientID, &b.info.Metrics.Traffic, func(s kafkaprops.Settings) kgo.Opt {
-		sizes.usual = int32(s.MaxRequestSize) //nolint:gosec // an int32 setting
+		sizes.ceiling = int32(s.MaxRequestSize) //nolint:gosec // an int32 setting
+		if sizes.usual = sizes.ceiling; anySize {
+			sizes.usual = 1 << 20 // the brokers' default
+		}
 		return kgo.ProducerBatchMaxBytesFn(sizes.of)
 	})
 	if err == nil && props["bootstrap.servers"] != b.w.Props["bootstrap.servers"] {
@@ -131,9 +139,10 @@ func (e *ExactlyOnce) sameKafka(ctx context.Context, producer *kgo.Client) error
 // batchSizes keeps batches within what their topics take. The client of a transaction can't be
 // replaced by one with smaller batches.
 type batchSizes struct {
-	next   source.TopicEnsurer // nil: topics are left to the broker
-	client *kgo.Client
-	usual  int32
+	next    source.TopicEnsurer // nil: topics are left to the broker
+	client  *kgo.Client
+	usual   int32 // for a topic whose limit is unknown
+	ceiling int32
 
 	mu   sync.Mutex
 	most map[string]int32
@@ -167,8 +176,8 @@ func (s *batchSizes) Ensure(ctx context.Context, topic string) error {
 func (s *batchSizes) of(topic string) int32 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if n, ok := s.most[topic]; ok && n < s.usual {
-		return n
+	if n, ok := s.most[topic]; ok {
+		return min(n, s.ceiling)
 	}
 	return s.usual
 }

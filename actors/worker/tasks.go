@@ -375,6 +375,7 @@ func (b *builder) source(ctx context.Context) (_ *source.Parts, err error) {
 	if err != nil {
 		return nil, err
 	}
+	plugin := b.plugin.NewSourceTask()
 	var pluginEnds bool
 	var interval time.Duration
 	var producer kafkaclient.SenderConfig
@@ -382,10 +383,14 @@ func (b *builder) source(ctx context.Context) (_ *source.Parts, err error) {
 		if pluginEnds, interval, err = transactionEnds(p.config, b.w.FlushInterval); err != nil {
 			return nil, err
 		}
-		producer, topics, err = b.transactional(ctx, p, topics)
+		producer, topics, err = b.transactional(ctx, p, plugin, topics)
 	} else {
 		id := "connector-producer-" + b.id.String()
-		producer, err = b.producer(ctx, p, kafkaprops.ProducerProps(b.w.Props, p.config, id), id, &b.info.Metrics.Traffic, nil)
+		props := kafkaprops.ProducerProps(b.w.Props, p.config, id)
+		anySize := copyingDefaults(plugin, props)
+		if producer, err = b.producer(ctx, p, props, id, &b.info.Metrics.Traffic, nil); anySize {
+			producer.MaxRecord = copiedRecordBytes
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -396,11 +401,12 @@ func (b *builder) source(ctx context.Context) (_ *source.Parts, err error) {
 		return nil, err
 	}
 	out := &source.Parts{DLQ: dlq, Interval: interval, PluginEnds: pluginEnds, Topics: b.protect(topics),
-		Task: b.plugin.NewSourceTask(), TaskClass: b.info.TaskClass, Config: p.taskConfig, Chain: p.chain,
+		Task: plugin, TaskClass: b.info.TaskClass, Config: p.taskConfig, Chain: p.chain,
 		Converters: p.converters, Errors: p.errors, Client: producer.Client, Line: producer.Line, MaxRecord: producer.MaxRecord, MaxBlock: producer.MaxBlock, Delivery: producer.Delivery, Plugins: producer.Plugins, Originals: p.settings.Errors.Log || dlq != nil, Release: p.close}
 	if restorer, ok := out.Task.(contract.Restorer); ok && b.w.verbatim(p.config) {
 		out.Restore = b.newRestoreTarget(p.config, restorer, producer.Client)
 	}
+	b.setDelivery(p, out)
 	if b.plugin.Yields != nil { // other built-in tasks do not wait for the search of plugin.path
 		out.JarVersion = b.w.Registry.InstalledVersion(ctx, b.plugin.Class)
 	}

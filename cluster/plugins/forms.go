@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupeio/troupe/cluster"
+	"github.com/troupeio/troupe/internal/mirroring"
 )
 
 // formOf returns the short form of a built-in connector, or the zero form. The caller may modify it.
@@ -42,6 +43,9 @@ func formOf(class string) form {
 		return fileSinkForm()
 	case "troupe.csv.CsvSinkConnector":
 		return fileSinkForm(csvFields("The fields to write, in their order.")...)
+	case mirroring.Package + mirroring.Source, mirroring.Package + mirroring.Checkpoint,
+		mirroring.Package + mirroring.Heartbeat:
+		return mirrorForm(simpleName(class))
 	case "troupe.probe.ProbeSourceConnector":
 		return form{keywords: "datagen demo", fields: []field{topicField(),
 			optional("rate", "Records per second for each task."),

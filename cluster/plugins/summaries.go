@@ -100,6 +100,10 @@ var descriptions = map[string]string{
 	"ProbeSourceConnector":             "Generates numbered test records, and fails on demand.",
 	"ProbeSinkConnector":               "Checks test records for gaps and duplicates, and fails on demand.",
 
+	"MirrorSourceConnector":     "Copies topics from another Kafka cluster, as MirrorMaker 2 does.",
+	"MirrorCheckpointConnector": "Translates the offsets of consumer groups for the topics that MirrorSource copies.",
+	"MirrorHeartbeatConnector":  "Writes MirrorMaker's heartbeats, which show that a flow is running.",
+
 	"ElasticsearchSinkConnector": "Writes records as documents to Elasticsearch or OpenSearch, with Confluent's settings.",
 	"OpenSearchSinkConnector":    "Writes records as documents to OpenSearch or Elasticsearch, with Aiven's settings.",
 	"OpensearchSinkConnector":    "The older name of OpenSearchSinkConnector, with the settings of Aiven's version 3.",

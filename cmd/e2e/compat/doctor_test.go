@@ -86,7 +86,7 @@ func recordedRecords(t *testing.T, until int) []connectRecord {
 	return out
 }
 
-const mirrorClass = "org.apache.kafka.connect.mirror.MirrorHeartbeatConnector"
+const mirrorClass = "io.confluent.connect.replicator.ReplicatorSourceConnector"
 
 // leftBehind are connectors of which something is wrong here, as Kafka Connect leaves
 // them.

@@ -548,7 +548,7 @@ func (c *restComparison) prepare(v any, recorded bool) any {
 		return slices.DeleteFunc(slices.Clone(list), func(e any) bool {
 			class, _ := pointer(e, "/class")
 			s, _ := class.(string)
-			return !strings.HasPrefix(s, "org.apache.kafka.")
+			return !strings.HasPrefix(s, "org.apache.kafka.") || strings.Contains(s, ".mirror.") // recorded without its jar
 		})
 	case c.is("added-settings"):
 		v = withoutTroupe(v)

@@ -100,6 +100,8 @@ func (g *generator) text(kind, name string) string {
 		settingsTable(&b, keys)
 	case "plugin":
 		g.plugin(&b, g.find(name))
+	case "mirror":
+		g.mirror(&b, name)
 	case "jdbc":
 		g.jdbc(&b, name)
 	case "s3":

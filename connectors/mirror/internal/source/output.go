@@ -1,0 +1,152 @@
+package source
+
+import (
+	"slices"
+
+	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/internal/recordbatch"
+)
+
+// A poll ends with the batch that reaches one of these limits.
+const (
+	pollEntries = 1000
+	pollBytes   = 512 << 10
+)
+
+// output collects the result of one poll.
+type output struct {
+	task      *Task
+	records   []data.Record
+	shipments []*shipment
+	bytes     int
+	headers   data.HeaderMaker
+}
+
+// addPosition adds an entry without a record if the partition's position or anchor has changed.
+func (o *output) addPosition(p *partition) {
+	if p.position.Anchor = p.progress.get().anchor; p.position != p.sent {
+		last := p.position.Next - 1
+		o.records = append(o.records, data.NewOffsetRecord(p.key, p.position.Offsets(last, last)(last)))
+		p.sent = p.position
+	}
+}
+
+// addChunk moves batches of one leader epoch from a chunk into the output, until that is full.
+func (o *output) addChunk(c *chunk) error {
+	p := c.partition
+	s, first := &shipment{partition: p}, p.position.Next
+	for len(c.batches) > 0 && len(o.records) < pollEntries && o.bytes < pollBytes {
+		b, rest, err := recordbatch.Next(c.batches)
+		if err != nil {
+			return err
+		}
+		if b == nil {
+			c.batches = nil
+			break
+		}
+		last, epoch := b.BaseOffset(), int32(-1)
+		if !b.IsLegacy() {
+			last, epoch = b.LastOffset(), b.LeaderEpoch()
+		}
+		if p.position.Next > first && epoch != p.position.Epoch {
+			break
+		}
+		if c.batches = rest; c.copies(b) && last >= p.position.Next {
+			if err := o.addBatch(s, b); err != nil {
+				return err
+			}
+		}
+		if last >= p.position.Next {
+			p.position.Next, p.position.Epoch = last+1, epoch
+		}
+	}
+	if s.next = p.position.Next; s.next > first {
+		o.ship(s, first)
+	}
+	return nil
+}
+
+// ship sets the source offsets of a shipment's entries. The last one also passes markers and aborted records, which
+// would otherwise look like a gap once retention has removed them.
+func (o *output) ship(s *shipment, first int64) {
+	p := s.partition
+	p.position.Anchor = p.progress.get().anchor
+	offset, last := p.position.Offsets(first, s.next-1), first-1
+	for _, x := range s.spans {
+		last = x.up + x.count - 1
+		o.records[x.entry].SourceOffset = offset(last)
+	}
+	if last < s.next-1 {
+		o.records = append(o.records, data.NewOffsetRecord(p.key, offset(s.next-1)))
+	}
+	p.sent, o.shipments = p.position, append(o.shipments, s)
+	p.progress.ship(s)
+}
+
+// addBatch adds the records of b from the partition's position on.
+func (o *output) addBatch(s *shipment, b recordbatch.Batch) error {
+	from := s.partition.position.Next
+	if !o.task.Delivery.Batches {
+		return o.addRecords(s, b, from)
+	}
+	entry := int32(len(o.records))
+	if b.CanPass() && b.BaseOffset() >= from {
+		s.spans = append(s.spans, span{entry: entry, up: b.BaseOffset(), count: int64(b.Count())})
+		o.add(s.partition, b.MaxTimestamp(), nil, b)
+		return nil
+	}
+	records, err := b.Records()
+	records = slices.DeleteFunc(records, func(r recordbatch.Record) bool { return r.Offset < from })
+	if err != nil || len(records) == 0 {
+		return err
+	}
+	for i, r := range records {
+		s.spans = append(s.spans, span{entry: entry, skip: int32(i), up: r.Offset, count: 1})
+	}
+	b = recordbatch.Encode(records, b.Codec())
+	o.add(s.partition, b.MaxTimestamp(), nil, b)
+	return nil
+}
+
+func (o *output) addRecords(s *shipment, b recordbatch.Batch, from int64) error {
+	records, err := b.Decode(from)
+	if err != nil {
+		return err
+	}
+	if o.records == nil {
+		o.records = o.task.tc.Batch(pollEntries + len(records))
+	}
+	s.spans = slices.Grow(s.spans, len(records))
+	for _, r := range records {
+		s.spans = append(s.spans, span{entry: int32(len(o.records)), up: r.Offset, count: 1})
+		added := o.add(s.partition, recordbatch.Timestamp(r), r.Key, r.Value)
+		if len(r.Headers) == 0 {
+			continue
+		}
+		o.headers.Begin(data.Headers{})
+		for _, h := range r.Headers {
+			o.headers.Add(data.Header{Key: h.Key, Schema: data.OptionalBytesSchema, Value: bytesValue(h.Value)})
+		}
+		added.Headers = o.headers.Make()
+	}
+	return nil
+}
+
+func (o *output) add(p *partition, timestamp int64, key, value []byte) *data.Record {
+	o.bytes += len(key) + len(value)
+	o.records = append(o.records, data.Record{Topic: p.remote, Partition: p.Partition, Timestamp: timestamp,
+		KeySchema: data.OptionalBytesSchema, Key: bytesValue(key), ValueSchema: data.BytesSchema, Value: bytesValue(value),
+		SourcePartition: p.key, TimestampType: data.NoTimestampType})
+	r := &o.records[len(o.records)-1]
+	if value == nil {
+		r.ValueSchema = data.OptionalBytesSchema
+	}
+	return r
+}
+
+func bytesValue(b []byte) data.Value {
+	if b == nil {
+		return data.Null
+	}
+	return data.OfBytes(b)
+}
