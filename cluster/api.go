@@ -118,6 +118,7 @@ type Services struct {
 	Verifier Verifier
 	Nodes    Nodes       // nil on a worker without a cluster
 	Keys     SessionKeys // nil on a worker without a cluster
+	Mirrors  Mirrors
 }
 
 // API is what REST may ask of a herder. Methods may be called from any goroutine;

@@ -109,6 +109,7 @@ func rootCommand(stdout, stderr io.Writer, plugins []connectors.Plugin) *cobra.C
 		usersCommand())
 	addGroup(root, "To manage connectors, against any node (--to URL, TROUPE_URL, or this machine):",
 		manageCommands(stdout, stderr, plugins)...)
+	subcommand(root, "mirror").AddCommand(mirrorRunCommand(plugins))
 	root.AddCommand(versionCommand())
 	addHelp(root)
 	return root

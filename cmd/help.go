@@ -54,7 +54,7 @@ func printWorkerFlags(w io.Writer, root *cobra.Command) {
 	shared := find("distributed").Flags()
 	fmt.Fprintf(w, "\nFlags of dev, standalone and distributed, before any file:\n%s", shared.FlagUsages())
 	for _, path := range []string{"standalone", "dev", "doctor takeover", "internal-topics create", "users add",
-		"users token"} {
+		"users token", "mirror run"} {
 		own := pflag.NewFlagSet("", pflag.ContinueOnError)
 		find(path).Flags().VisitAll(func(f *pflag.Flag) {
 			if listed := shared.Lookup(f.Name); listed == nil || listed.Hidden {

@@ -41,15 +41,23 @@ type process struct {
 	core     atomic.Pointer[node.Core] // nil while there is none
 	failures failures
 	failed   chan error // what ends the process
+
+	flowPorts map[string]int // see [restapi.Options.FlowPorts]
 }
 
 // startWorker starts a worker. alone says that nobody else can reach the same topics; work,
 // if not nil, hears how far the connectors are.
 // What was started is stopped again when it fails.
 func startWorker(ctx context.Context, mode workerconfig.Mode, props map[string]string, alone bool,
+	logs *telemetry.Logs, builtIn []connectors.Plugin, work *finish.Watch) (*process, error) {
+	return new(process).start(ctx, mode, props, alone, logs, builtIn, work)
+}
+
+// start is [startWorker] for a process that has its options.
+func (p *process) start(ctx context.Context, mode workerconfig.Mode, props map[string]string, alone bool,
 	logs *telemetry.Logs, builtIn []connectors.Plugin, work *finish.Watch) (_ *process, err error) {
 	begun, log := time.Now(), logs.Logger(telemetry.LogStartup)
-	p := &process{log: log, failed: make(chan error, 4)}
+	p.log, p.failed = log, make(chan error, 4)
 	certwatch.SetLogger(log)
 	reg, err := connectors.NewRegistry(builtIn)
 	if err != nil {
@@ -132,6 +140,7 @@ func (p *process) startREST(ctx context.Context, l loaded, alone bool, logs *tel
 	o.Verifier = p.gate.Verifier
 	o.Herder, o.Plugins, o.Loggers, o.Log = p.gate.API, p.plugins, loggers{logs, &p.jars}, logs.Logger(telemetry.LogREST)
 	o.Logs, o.Peeker = logs.Recent, p.gate.Peeker
+	o.Mirrors, o.FlowPorts = p.gate.Mirrors, p.flowPorts
 	o.AccessLog, o.ServerHeader = logs.Logger(telemetry.LogREST+".requests"), "Troupe/"+version
 	if l.Values.Bool("rest.metrics.enable") {
 		o.Metrics = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -60,6 +60,8 @@ const runsWorker = "runs-worker"
 type workerFlags struct {
 	logFormat, logLevel string
 	job                 jobFlags
+	// openLogs creates the logs of one worker. run sets it.
+	openLogs func() (_ *telemetry.Logs, closeLogs func())
 }
 
 // A workerFunc runs a worker until ctx is canceled.
@@ -104,8 +106,12 @@ func (w *workerFlags) run(c *cobra.Command, files []string, start workerFunc) er
 	if c.Name() == "dev" && w.logFormat == "text" {
 		lines = coloured(lines, os.Getenv)
 	}
-	logs := telemetry.NewLogs(lines, w.logFormat == "json", level)
-	defer logs.PushLogs(context.Background(), os.Getenv, version)()
+	w.openLogs = func() (*telemetry.Logs, func()) {
+		logs := telemetry.NewLogs(lines, w.logFormat == "json", level)
+		return logs, logs.PushLogs(context.Background(), os.Getenv, version)
+	}
+	logs, closeLogs := w.openLogs()
+	defer closeLogs()
 
 	ctx, stop := untilTold()
 	defer stop()

@@ -1566,6 +1566,81 @@ paths:
           $ref: '#/components/responses/Failure'
         '503':
           $ref: '#/components/responses/Unavailable'
+  /connectors/{connector}/mirror:
+    parameters:
+    - {name: connector, in: path, required: true, schema: {type: string}}
+    get:
+      operationId: getMirror
+      tags:
+      - connectors
+      summary: The lag, gaps and consumer groups of a MirrorSourceConnector
+      responses:
+        '200':
+          description: The state of both clusters.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/MirrorStatus'
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '404':
+          $ref: '#/components/responses/NotFound'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
+  /connectors/{connector}/mirror/cutover:
+    parameters:
+    - {name: connector, in: path, required: true, schema: {type: string}}
+    post:
+      operationId: cutOverMirror
+      tags:
+      - connectors
+      summary: Try once to move consumer groups to the target cluster
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                groups: {type: array, items: {type: string}, description: Move only these groups while the copy continues.}
+                dry_run: {type: boolean}
+                force: {type: boolean, description: 'Accept gaps, approximate offsets and an unreachable source.'}
+      responses:
+        '200':
+          description: Nothing is committed if there are `problems` or `waiting` entries. After a commit, the client stops the connectors in `stop`.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/MirrorCutover'
+        '400':
+          $ref: '#/components/responses/BadRequest'
+        '404':
+          $ref: '#/components/responses/NotFound'
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
+        '500':
+          $ref: '#/components/responses/Failure'
+        '503':
+          $ref: '#/components/responses/Unavailable'
+  /mirror/flows:
+    get:
+      operationId: getMirrorFlows
+      tags:
+      - connectors
+      summary: The REST port of each flow of troupe mirror run
+      responses:
+        '200':
+          description: Ports by flow. Other workers have none.
+          content:
+            application/json:
+              schema:
+                {type: object, additionalProperties: {type: integer}}
+        '406':
+          $ref: '#/components/responses/NotAcceptable'
   /copies/plan:
     post:
       operationId: planCopy
@@ -2983,6 +3058,56 @@ components:
           type: array
           description: The configurations of the source and the sink, with their secrets hidden.
           items: {type: object, additionalProperties: {type: string}}
+    MirrorStatus:
+      type: object
+      properties:
+        source: {type: string}
+        target: {type: string}
+        partitions:
+          type: array
+          items:
+            type: object
+            properties:
+              topic: {type: string}
+              partition: {type: integer}
+              remote_topic: {type: string}
+              position: {type: integer, format: int64}
+              end: {type: integer, format: int64}
+              lag: {type: integer, format: int64}
+              lag_seconds: {type: number}
+              gaps: {type: integer}
+              error: {type: string}
+        groups: {type: array, items: {$ref: '#/components/schemas/MirrorGroup'}}
+        gaps: {type: array, items: {type: string}}
+        acls_not_copied: {type: array, items: {type: string}}
+        acls_only_at_target: {type: array, items: {type: string}}
+    MirrorGroup:
+      type: object
+      properties:
+        name: {type: string}
+        source_members: {type: integer}
+        target_members: {type: integer}
+        moved: {type: boolean, description: The group already consumes at the target.}
+        offsets:
+          type: array
+          items:
+            type: object
+            properties:
+              remote_topic: {type: string}
+              partition: {type: integer}
+              source: {type: integer, format: int64}
+              translated: {type: integer, format: int64}
+              accuracy: {type: string, enum: [exact, behind, approximate, expired]}
+              target: {type: integer, format: int64, description: -1 if the group has no offset at the target.}
+              checkpoint_time: {type: string, format: date-time}
+    MirrorCutover:
+      type: object
+      properties:
+        problems: {type: array, items: {type: string}}
+        waiting: {type: array, items: {type: string}}
+        committed: {type: boolean}
+        groups: {type: array, items: {$ref: '#/components/schemas/MirrorGroup'}}
+        stop: {type: array, items: {type: string}}
     CopyProgress:
       type: object
       required: [tables]

@@ -15,6 +15,7 @@ type api struct {
 	watch   *watchAPI
 	cluster *clusterAPI
 	logs    *logAPI
+	mirrors *mirrorAPI
 	login   *loginAPI
 	copies  *copyAPI
 	verify  *verifyAPI
@@ -49,6 +50,7 @@ func newAPI(serving context.Context, o Options, sign *signer, forward *forwarder
 		records: &recordAPI{runner: run, watch: watch, peeker: o.Peeker, internalTopics: o.Limits.InternalTopics,
 			unmaskTap: o.UnmaskTap},
 		usage:   &usageAPI{runner: run, nodes: o.Nodes},
+		mirrors: &mirrorAPI{runner: run, mirrors: o.Mirrors, ports: o.FlowPorts},
 		metrics: o.Metrics,
 		hasPage: o.Page,
 
@@ -130,6 +132,10 @@ func (a *api) routes() []route {
 			mDelete: editor(a.herder.resetOffsets)}},
 		get("/connectors/{connector}/series", viewer(a.watch.series)),
 		get("/connectors/{connector}/history", viewer(configs(hide, a.watch.history, (*redactor).history))),
+		get("/connectors/{connector}/mirror", viewer(redacted(hide, a.mirrors.status, (*redactor).allStrings))),
+		{pattern: "/connectors/{connector}/mirror/cutover", body: []string{mPost}, methods: endpoints{
+			mPost: editor(guard.withinTopics(recordBody(redacted(hide, a.mirrors.cutover, (*redactor).allStrings))))}},
+		get("/mirror/flows", anyViewer(a.mirrors.flows)),
 		get("/series", anyViewer(a.watch.sparklines)),
 		get("/flow", anyViewer(a.watch.flow)),
 		get("/topics", filtered(access.Editor, a.records.topics)),

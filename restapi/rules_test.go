@@ -30,7 +30,7 @@ var expectedRoles = map[string][]string{
 		"GET /", "GET /health", "GET /health/ready", "GET /metrics", "GET /connectors", "GET /cluster",
 		"GET /cluster/tasks", "GET /logs", "GET /cluster/logs", "GET /errors", "GET /events",
 		"GET /connector-plugins", "GET /connector-plugins/{plugin}/config", "GET /plugins",
-		"GET /copies/{copy}/progress",
+		"GET /copies/{copy}/progress", "GET /connectors/{connector}/mirror", "GET /mirror/flows",
 		"GET /connectors/{connector}", "GET /connectors/{connector}/config", "GET /connectors/{connector}/status",
 		"GET /connectors/{connector}/tasks", "GET /connectors/{connector}/tasks/{task:int}/status",
 		"GET /connectors/{connector}/topics", "GET /connectors/{connector}/lag", "GET /connectors/{connector}/audit",
@@ -54,6 +54,7 @@ var expectedRoles = map[string][]string{
 		"PUT /connectors/{connector}/topics/reset", "PUT /connector-plugins/{plugin}/config/validate",
 		"GET /connectors/{connector}/remainders", "DELETE /connectors/{connector}/remainders",
 		"POST /config/tables", "GET /topics",
+		"POST /connectors/{connector}/mirror/cutover",
 		"POST /config/check", "POST /connectors/{connector}/findings", "POST /copies", "POST /copies/plan",
 	},
 	"admin": {
@@ -130,6 +131,7 @@ func TestEveryRouteHasARule(t *testing.T) {
 		}
 	}
 	o := withRoles(Options{Metrics: http.NotFoundHandler(), RequestTimeout: time.Millisecond})
+	o.Mirrors = NewGate().Mirrors
 	o.Copier = NewGate().Copier
 	o.Verifier = NewGate().Verifier
 	o.Peeker = NewGate().Peeker

@@ -98,6 +98,10 @@ type Options struct {
 	Logs    func(after time.Time, level, connector string) []telemetry.LogLine
 	Metrics http.Handler
 
+	Mirrors func(context.Context) (cluster.Mirrors, error)
+	// FlowPorts has the port of each flow if the node belongs to troupe mirror run, and is nil otherwise.
+	FlowPorts map[string]int
+
 	// Nodes is what only a cluster has; nil when there is none. It takes Keys.
 	Nodes func(context.Context) (cluster.Nodes, error)
 	// Keys sign requests to other nodes and verify theirs; nil where there are none.
@@ -184,7 +188,7 @@ func newServer(o Options) (s *Server, main, admin http.Handler, err error) {
 	}
 	// Another node may have been asked on an admin listener; it knows only this
 	// one's main address.
-	main = s.wrap(a.cluster.fromPeers(all, authenticate(o, a.login, clients)))
+	main = s.wrap(a.cluster.fromPeers(all, limitFlowClients(o, authenticate(o, a.login, clients))))
 	admin = adminRouter // Kafka Connect's basic authentication does not cover the admin listeners
 	if o.HasRoles() {
 		admin = authenticate(o, a.login, adminRouter)

@@ -27,6 +27,7 @@ import (
 	"github.com/troupeio/troupe/cluster/herder"
 	"github.com/troupeio/troupe/cluster/history"
 	"github.com/troupeio/troupe/cluster/inspect"
+	"github.com/troupeio/troupe/cluster/mirrors"
 	"github.com/troupeio/troupe/cluster/peek"
 	"github.com/troupeio/troupe/cluster/plugins"
 	"github.com/troupeio/troupe/cluster/series"
@@ -165,6 +166,8 @@ func (n *Node) services(c *Core, l local) cluster.Services {
 		Copier: &dbcopy.Copier{Herder: c.herder, Configs: c.stores.configs, Plugins: n.Plugins, Topics: l.work}}
 	s.Peeker = peek.New(peek.Options{Configs: c.stores.configs, Plugins: n.Plugins, ActiveTopics: c.herder.Topics,
 		RegistryURL: n.Settings.Values.String(workerconfig.RecordsRegistry), Log: n.Log})
+	s.Mirrors = &mirrors.Service{Herder: c.herder, Configs: c.stores.configs, Plugins: n.Plugins,
+		Findings: c.stores.findings}
 	o := inspect.Options{Node: n.Worker, WorkerID: n.Worker, Herder: c.herder, Configs: c.stores.configs,
 		Offsets: c.stores.offsets, History: c.stores.history, Plugins: n.Plugins, Local: l,
 		Users: n.Users, Log: n.Logs.Logger(telemetry.LogHerder)}

@@ -59,6 +59,7 @@ func commands() []*command {
 			least: 1, most: unlimited, flags: yesFlag, run: offsets, complete: connectorNames},
 		copyCommand(), verifyCommand(),
 		dismissCommand(), snapshotCommand(), historyCommand(), rollbackCommand(), exportCommand(), importCommand(),
+		mirrorCommand(),
 		{name: "nodes", help: "list the nodes of the cluster", run: nodes},
 		{name: "drain", args: "NODE", help: "move a node's work to other nodes",
 			least: 1, most: 1, flags: drainFlags, run: drain, complete: firstOnly(nodeIDs)},

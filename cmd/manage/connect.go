@@ -16,13 +16,14 @@ import (
 
 // connection holds the flags that select a cluster and log in to it.
 type connection struct {
-	to, context, token string
-	tls                tlsFiles
+	to, context, token, flow string
+	tls                      tlsFiles
 }
 
 func (t *connection) addFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&t.to, "to", "", "`URL` of a node, or several separated by commas")
 	fs.StringVar(&t.context, "context", "", "`NAME` of a cluster that troupe context has saved")
+	fs.StringVar(&t.flow, "flow", "", "`FLOW` of troupe mirror run, such as 'a->b'")
 	fs.StringVar(&t.token, "token", "", "log in with the bearer `TOKEN` (or set TROUPE_TOKEN)")
 	fs.StringVar(&t.tls.CACert, "cacert", "", "trust the certificate authorities in the PEM `FILE`")
 	fs.StringVar(&t.tls.Cert, "cert", "", "present the client certificate in the PEM `FILE`")

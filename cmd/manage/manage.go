@@ -132,7 +132,10 @@ func (cmd *command) execute(ctx context.Context, c *call) (err error) {
 		return wrong("-o is %q; table, json, yaml and name are known", c.output)
 	}
 	if !cmd.local && !c.offline {
-		if c.client, err = c.connect(&c.connection); err != nil {
+		if c.client, err = c.connect(&c.connection); err == nil && c.connection.flow != "" {
+			err = c.selectFlow(ctx, c.connection.flow)
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -55,6 +55,9 @@ func (s *securedCluster) routeSteps(name string) []routeStep {
 		{"viewer", "GET /copies/{copy}/progress", 404, nil},
 		{"editor", "POST /connectors", 201, map[string]any{"name": name, "config": config}},
 		{"editor", "PUT " + c + "/config", 200, config},
+		{"viewer", "GET " + c + "/mirror", 400, nil}, // not a mirror
+		{"editor", "POST " + c + "/mirror/cutover", 400, map[string]bool{"dry_run": true}},
+		{"viewer", "GET /mirror/flows", 200, nil},
 		{"editor", "PATCH " + c + "/config", 200, map[string]string{"tasks.max": "1"}},
 		{"viewer", "GET " + c + "/tasks/{task}/status", 200, nil},
 		{"editor", "GET /topics", 200, nil},

@@ -68,6 +68,7 @@ var securedRuns = []securedRun{
 	{line: "snapshot start source public.t", code: 1, want: `does not accept signals: .*ProbeSource`},
 	{line: "copy sqlite:a sqlite:b --name c", code: 1, want: `SQLite has no log of changes`},
 	{line: "verify sink", code: 1, want: `is not a JDBC or search sink`},
+	{line: "mirror status source", code: 1, want: `is not a MirrorSourceConnector`},
 	{line: "loggers set root INFO", want: `root  INFO`},
 	{line: "delete *", want: `sink  deleted\nsource  deleted`},
 	{line: "drain n1 --no-wait", want: `being drained`},

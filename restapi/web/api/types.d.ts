@@ -315,6 +315,41 @@ export interface Account {
   uncounted: number;
 }
 
+export interface MirrorGroup {
+  name: string;
+  source_members: number;
+  target_members: number;
+  moved: boolean;
+  offsets: {
+    remote_topic: string;
+    partition: number;
+    source: number;
+    translated: number;
+    accuracy: "exact" | "behind" | "approximate" | "expired";
+    target: number;
+  }[];
+}
+
+export interface MirrorStatus {
+  source: string;
+  target: string;
+  partitions: {
+    topic: string;
+    partition: number;
+    remote_topic: string;
+    position: number;
+    end: number;
+    lag: number;
+    lag_seconds: number;
+    gaps: number;
+    error?: string;
+  }[];
+  groups: MirrorGroup[];
+  gaps: string[];
+  acls_not_copied: string[];
+  acls_only_at_target: string[];
+}
+
 export interface Audit extends Account {
   discarded: number;
   partitions: (Account & { partition: Record<string, unknown> | null; since: string | null })[];

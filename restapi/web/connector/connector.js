@@ -16,6 +16,7 @@ import { deleteConnector } from "./delete.js";
 import { EventsTab } from "./events.js";
 import { HistoryTab } from "./history.js";
 import { LogsTab } from "./logs.js";
+import { isMirror, MirrorTab } from "./mirror.js";
 import { OffsetsTab } from "./offsets.js";
 import { OverviewTab } from "./overview.js";
 import { SettingsTab } from "./settings.js";
@@ -24,12 +25,13 @@ import { isVerifiable, VerifyTab } from "./verify.js";
 
 const parent = { href: "#/", label: "Connectors" };
 
-/** @type {{ id: string, label: string, role: Role, Content: unknown }[]} */
+/** @type {{ id: string, label: string, role: Role, Content: unknown, only?: (c: Connector) => boolean }[]} */
 const tabs = [
   { id: "", label: "Overview", role: "viewer", Content: OverviewTab },
+  { id: "mirror", label: "Mirror", role: "viewer", Content: MirrorTab, only: isMirror },
   { id: "position", label: "Offsets", role: "viewer", Content: OffsetsTab },
   { id: "account", label: "Account", role: "viewer", Content: AccountTab },
-  { id: "verify", label: "Verify", role: "viewer", Content: VerifyTab },
+  { id: "verify", label: "Verify", role: "viewer", Content: VerifyTab, only: isVerifiable },
   { id: "letters", label: "Dead letters", role: "operator", Content: DeadLettersTab },
   { id: "tap", label: "Tap", role: "operator", Content: TapTab },
   { id: "logs", label: "Logs", role: "viewer", Content: LogsTab },
@@ -68,9 +70,7 @@ export function ConnectorView({ connector, tab }) {
   const { may } = useApp();
   const runner = useRunner();
   const { name, type, config, diagnosis } = connector;
-  const allowed = tabs.filter(
-    ({ id, role }) => may(role, name) && (id !== "verify" || isVerifiable(connector)),
-  );
+  const allowed = tabs.filter(({ role, only }) => may(role, name) && (only?.(connector) ?? true));
   const current = allowed.find(({ id }) => id === tab) ?? tabs[0];
   const letters = diagnosis.dead_letters;
   const count = `${letters}${diagnosis.dead_letters_capped ? "+" : ""}`;
