@@ -19,7 +19,7 @@ export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -tags=$(TAGS) -gcflags=al
 
 # The parts of `make proofs`, the shorter ones first.
 PROOFS := cross examples bench-quick golden-smt golden-debezium golden-converters databases keycloak packages seeds races bounds older-kafka partitions \
-  cdc-faults cdc-takeover cdc-large cdc-kills cdc-migrations verify s3-faults search-faults upgrade copy-applications storms kills pipeline brokers copies once-kills plugin-kills plugins chains iceberg fuzz chaos-cluster chaos
+  cdc-faults cdc-takeover cdc-large cdc-kills cdc-migrations verify s3-faults search-faults mirror-faults upgrade copy-applications storms kills pipeline brokers copies once-kills plugin-kills plugins chains iceberg fuzz chaos-cluster chaos
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 
 .PHONY: build run kafka-jars dist dist-deb test test-integration test-race proofs list-proofs $(PROOFS) servers mongodb postgresql-18 elasticsearch \
@@ -93,7 +93,7 @@ races:
 
 # The end-to-end tests in their long forms, with their bounds on wall time.
 bounds: build
-	$(PROOF) -skip '^Test(DatabaseCopiesLong|UnfriendlyServers|PluginKillsLong|ChainsBeside.*|Iceberg|Keycloak|Published.*)$$' $$($(GO) list ./cmd/e2e/... | grep -v -e /proofs -e /packages -e /s3 -e /search -e /cdc)
+	$(PROOF) -skip '^Test(DatabaseCopiesLong|UnfriendlyServers|PluginKillsLong|ChainsBeside.*|Iceberg|Keycloak|Published.*)$$' $$($(GO) list ./cmd/e2e/... | grep -v -e /proofs -e /packages -e /s3 -e /search -e /mirror -e /cdc)
 
 # The network between real nodes is cut, delayed and made lossy. Needs root.
 partitions: build
@@ -196,6 +196,10 @@ schemas:
 # The search sinks meet KILLS kills, outages, bad records and 1,000 indices. ONLY=elasticsearch selects a server.
 search-faults: build
 	TROUPE_SEARCH_KILLS=$${KILLS:-20} $(PROOF) -v -run '/($(ONLY))' ./cmd/e2e/search
+
+# MirrorMaker between two Kafka clusters, and beside Java's. ONLY=Gaps selects tests.
+mirror-faults: build
+	TROUPE_MIRROR_KILLS=$${KILLS:-10} $(PROOF) -v -run '$(ONLY)' ./cmd/e2e/mirror
 
 # The released build is killed in snapshots and uploads, and this one continues. ONLY=exactly-once selects a mode.
 upgrade: build

@@ -18,6 +18,9 @@
 # With --tools it is Kafka's command-line tools, with the broker's classes, which kafka-configs needs.
 #   <cache>/tools-<version>/libs/*.jar
 #
+# With --mirror it is MirrorMaker's two jars, which need Kafka's beside them.
+#   <cache>/mirror-<version>/libs/*.jar
+#
 # With --avrodata it is Apicurio's fork of Confluent's AvroData instead, with Avro,
 # to stand beside Kafka's jars on a class path: Confluent's own is not on Maven Central.
 #   <cache>/avrodata-<version>/libs/*.jar
@@ -47,6 +50,9 @@ elif [ "${1:-}" = "--broker" ]; then
 	shift 2
 elif [ "${1:-}" = "--tools" ]; then
 	what="Apache Kafka's tools $kafka_version" name="tools-$kafka_version"
+	shift
+elif [ "${1:-}" = "--mirror" ]; then
+	what="MirrorMaker $kafka_version" name="mirror-$kafka_version"
 	shift
 elif [ "${1:-}" = "--avrodata" ]; then
 	what="AvroData $avrodata_version" name="avrodata-$avrodata_version"
@@ -110,6 +116,9 @@ dependency() {
 	elif [ "$name" = "tools-$kafka_version" ]; then
 		dependency org.apache.kafka kafka-tools "$kafka_version"
 		dependency org.apache.kafka "kafka_$scala_version" "$kafka_version"
+	elif [ "$name" = "mirror-$kafka_version" ]; then
+		dependency org.apache.kafka connect-mirror "$kafka_version"
+		dependency org.apache.kafka connect-mirror-client "$kafka_version"
 	elif [ -n "${broker_version:-}" ]; then
 		dependency org.apache.kafka "kafka_$scala_version" "$broker_version"
 		dependency org.slf4j slf4j-reload4j "$reload4j_binding_version"
@@ -135,10 +144,10 @@ dependency() {
 	echo '</project>'
 } >"$tmp/pom.xml"
 
-# What AvroData and Debezium need besides is among Kafka's jars.
+# What AvroData, Debezium and MirrorMaker need besides is among Kafka's jars.
 transitive=()
 case $name in
-avrodata-* | debezium-*) transitive=(-DexcludeTransitive) ;;
+avrodata-* | debezium-* | mirror-*) transitive=(-DexcludeTransitive) ;;
 esac
 # Maven's own output goes to a file: -q still prints colour codes.
 if ! mvn -q -B -f "$tmp/pom.xml" \

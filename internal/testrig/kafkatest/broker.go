@@ -1,6 +1,7 @@
 package kafkatest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,7 @@ type Option func(*brokerOptions)
 type brokerOptions struct {
 	props map[string]string
 	jvm   []string
+	id    string // of the cluster; "" for clusterID
 }
 
 // WithProperty sets one key of server.properties.
@@ -193,7 +195,8 @@ func (b *Broker) format(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, b.dist.Java, slices.Concat(lightJVM, common, []string{"-Xmx64m",
-		"kafka.tools.StorageTool", "format", "--cluster-id", clusterID, "--config", b.file("server.properties")})...)
+		"kafka.tools.StorageTool", "format", "--cluster-id", cmp.Or(b.id, clusterID),
+		"--config", b.file("server.properties")})...)
 	cmd.SysProcAttr = dieWithParent()
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("formatting the broker's storage: %w\n%s", err, out)
