@@ -33,6 +33,8 @@ func bareMain(args []string) int {
 		switch args[0] {
 		case "produce":
 			return bareProduce(ctx, addr, topic, file)
+		case "mirror":
+			return bareMirror(ctx, addr, topic, file, count)
 		case "consume":
 			return bareConsume(ctx, addr, topic, file, count)
 		}

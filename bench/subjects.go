@@ -35,6 +35,7 @@ var subjects = []subject{
 	{title: "Change data capture", rows: []string{"cdc-postgres", "cdc-postgres-large", "cdc-mysql", "cdc-mysql-large",
 		"cdc-mariadb", "cdc-mariadb-large"}},
 	{title: "Copying a database", rows: []string{"copy-avro", "copy-json", "copy-large", "copy-tables", "copy-verify"}},
+	{title: "MirrorMaker", rows: []string{"mirror-batches", "mirror-records", "mirror-tiny", "mirror-discovery"}},
 	{title: "S3, search and HTTP sinks", throughput: true,
 		rows: []string{"s3-json", "s3-gzip", "s3-avro", "s3-backup", "s3-parquet", "search", "http"}},
 	{title: "Memory of the S3, search and HTTP sinks", rows: []string{"s3-memory", "http-memory"}},
