@@ -9,6 +9,7 @@ import (
 	"github.com/troupeio/troupe/actors/stats"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/contract"
 )
 
 // A source task that ends with the node's lease, because the broker is away, cannot store
@@ -136,3 +137,13 @@ func (o positionReader) from(partition, stored *data.MapValue) *data.MapValue {
 }
 
 var _ connectors.OffsetReader = positionReader{}
+
+var _ contract.OffsetLister = positionReader{}
+
+// All implements [contract.OffsetLister]. It returns only stored offsets, and none if the store cannot list them.
+func (o positionReader) All(ctx context.Context) ([]connectors.PartitionOffset, error) {
+	if lister, ok := o.r.Spec.Offsets.(contract.OffsetLister); ok {
+		return lister.All(ctx)
+	}
+	return nil, nil
+}
