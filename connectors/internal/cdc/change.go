@@ -170,14 +170,19 @@ type series struct {
 	skip     uint32 // sent before the task resumed
 }
 
-func (e *Emitter) addChange(c *Change, p parts) {
-	t := c.Table
+// noteChange updates the batch's time and the metrics.
+func (e *Emitter) noteChange(c *Change) {
 	if e.now.IsZero() {
 		e.now, e.hasChanges = time.Now(), true
 		e.signalAlive()
 		e.settings.metrics.observe(c, e.now)
 	}
 	e.batch.caughtUp = false
+}
+
+func (e *Emitter) addChange(c *Change, p parts) {
+	t := c.Table
+	e.noteChange(c)
 	s := series{change: c, count: 1}
 	if p.removal {
 		e.beginSeries(&s, p)

@@ -35,7 +35,7 @@ func Define(d *Dialect, own ...configdef.Key) *configdef.Def {
 		"snapshot.select.statement.overrides.", "post.processors.", "openlineage.", "memory.management."} {
 		def.TakePrefix(prefix)
 	}
-	return def.AddRule(requiredRule).AddRule(dependentRule).
+	return def.AddRule(requiredRule("topic.prefix", "database.hostname", "database.user")).AddRule(dependentRule).
 		AddRule(Exclusive("table.include.list", "table.exclude.list")).
 		AddRule(Exclusive("column.include.list", "column.exclude.list")).
 		AddRule(Exclusive("database.include.list", "database.exclude.list"))
@@ -55,13 +55,15 @@ func Group(name string, keys ...configdef.Key) []configdef.Key {
 	return keydef.GroupFrom(100, name, keys...)
 }
 
-func requiredRule(v *configdef.Values) (found []*configdef.Error) {
-	for _, name := range []string{"topic.prefix", "database.hostname", "database.user"} {
-		if v.String(name) == "" {
-			found = append(found, configdef.ErrorOn(name, "The setting %s is required", name))
+func requiredRule(names ...string) configdef.Rule {
+	return func(v *configdef.Values) (found []*configdef.Error) {
+		for _, name := range names {
+			if v.String(name) == "" {
+				found = append(found, configdef.ErrorOn(name, "The setting %s is required", name))
+			}
 		}
+		return found
 	}
-	return found
 }
 
 func dependentRule(v *configdef.Values) (found []*configdef.Error) {

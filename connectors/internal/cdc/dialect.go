@@ -76,6 +76,12 @@ type (
 	storedListener interface{ Stored(offset *data.MapValue) }
 )
 
+// Migrator is the optional method of a [Database] whose older releases had other source partitions.
+type Migrator interface {
+	// FormerOffset selects the offset at which to resume among all offsets of the connector. It may return nil.
+	FormerOffset(all []connectors.PartitionOffset) (*data.MapValue, error)
+}
+
 // Session is one connection to the database. One goroutine calls its methods, in the order below. An error of class
 // Transient is an outage, after which the task connects again; any other error fails the task.
 type Session interface {

@@ -176,9 +176,9 @@ func (rd *reader) decide(r *Run, session Session) (Plan, error) {
 	}
 	if state.Gap != nil && rd.out.sent == 0 {
 		// An earlier task may have stored and confirmed an offset after this task read its own.
-		stored, err := rd.context.Offsets().Offset(r.ctx, rd.out.partition)
+		stored, err := rd.readOffset(r.ctx)
 		if err != nil {
-			return Plan{}, connectors.Errorf("reading the stored offset: %w", err)
+			return Plan{}, err
 		}
 		if !data.OfMap(stored).Equal(data.OfMap(rd.initial)) {
 			rd.initial, rd.offset = stored, stored

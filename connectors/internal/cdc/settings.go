@@ -210,6 +210,9 @@ func (s *Settings) Patterns(name string) Patterns {
 
 // Filter returns the filter of two pattern lists.
 func (s *Settings) Filter(include, exclude string) Filter {
+	if s.LiteralFilters() {
+		return Filter{s.literals(include), s.literals(exclude)}
+	}
 	return Filter{s.Patterns(include), s.Patterns(exclude)}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/contract"
 	"github.com/troupeio/troupe/internal/tracecontext"
 )
 
@@ -58,9 +59,9 @@ func (t *task) Start(ctx context.Context, tc connectors.SourceTaskContext, confi
 	}
 	t.context, t.settings.taskContext, t.headers = tc, tc, contextHeaders(t.settings)
 	t.out = newOutbox(data.NewStringMap(t.dialect.terms().partitionKey, data.OfString(t.settings.Prefix)))
-	offset, err := tc.Offsets().Offset(ctx, t.out.partition)
+	offset, err := t.readOffset(ctx)
 	if err != nil {
-		return connectors.Errorf("reading the stored offset: %w", err)
+		return err
 	}
 	if transactional, ok := tc.(connectors.Transactional); ok {
 		t.boundaries = transactional.TransactionContext()
@@ -81,6 +82,22 @@ func (t *task) Start(ctx context.Context, tc connectors.SourceTaskContext, confi
 		t.failure = guard(func() error { return t.read(reading, offset) })
 	}()
 	return nil
+}
+
+// readOffset returns the stored offset, or nil.
+func (t *task) readOffset(ctx context.Context) (*data.MapValue, error) {
+	offset, err := t.context.Offsets().Offset(ctx, t.out.partition)
+	lister, canList := t.context.Offsets().(contract.OffsetLister)
+	if m, ok := t.database.(Migrator); ok && canList && offset == nil && err == nil {
+		var all []connectors.PartitionOffset
+		if all, err = lister.All(ctx); err == nil {
+			return m.FormerOffset(all)
+		}
+	}
+	if err != nil {
+		return nil, connectors.Errorf("reading the stored offset: %w", err)
+	}
+	return offset, nil
 }
 
 func open(d *Dialect, config map[string]string) (*Settings, Database, error) {
