@@ -25,7 +25,7 @@ var addedTransforms = []string{"io.debezium.transforms.outbox.EventRouter",
 	"io.debezium.transforms.TimezoneConverter", "io.debezium.connector.mysql.transforms.ReadToInsertEvent",
 	"io.debezium.transforms.partitions.PartitionRouting", "io.debezium.transforms.ExtractChangedRecordState",
 	"io.debezium.transforms.HeaderToValue", "io.debezium.transforms.SchemaChangeEventFilter",
-	"io.debezium.converters.BinaryDataConverter"}
+	"io.debezium.converters.BinaryDataConverter", "io.debezium.connector.mongodb.transforms.ExtractNewDocumentState"}
 
 // builtInsAsJars returns the entries for [group.Node.Jars] that make a leader of an earlier release place built-in
 // connectors on this node. There are none without such a member. A class that a member runs from a real jar is left

@@ -86,6 +86,9 @@ var descriptions = map[string]string{
 	"CsvSourceConnector":        "Reads the rows of a CSV file, or of the CSV files in a directory.",
 	"CsvSinkConnector":          "Appends records to a CSV file.",
 	"HttpSinkConnector":         "Posts records to a web service.",
+	"MongoSinkConnector":        "Writes records or change events to MongoDB collections.",
+	"MongoSourceConnector":      "Publishes the change stream of MongoDB, and its existing documents.",
+	"MongoDbConnector":          "Captures the changes of MongoDB collections as Debezium events.",
 	"JsonLinesSourceConnector":  "Reads a JSON Lines file, or the JSON Lines files in a directory.",
 	"JsonLinesSinkConnector":    "Appends records to a JSON Lines file.",
 	"JdbcSourceConnector":       "Reads tables or a query from PostgreSQL, MySQL, MariaDB, SQL Server or SQLite.",
@@ -113,6 +116,7 @@ var descriptions = map[string]string{
 	"HeaderToValue":             "Copies or moves headers to fields of the value.",
 	"PartitionRouting":          "Chooses the partition of a change event by some of its fields.",
 	"ReadToInsertEvent":         "Marks the events of a snapshot as inserts.",
+	"ExtractNewDocumentState":   "Replaces a Debezium change event with its MongoDB document.",
 	"SchemaChangeEventFilter":   "Drops some kinds of schema change events.",
 	"TimezoneConverter":         "Converts the times in a change event to one time zone.",
 

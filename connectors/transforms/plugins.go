@@ -47,7 +47,7 @@ func specs() []spec {
 func debeziumSpecs() []spec {
 	return []spec{unwrapSpec(), outboxSpec(), logicalRouterSpec("ByLogicalTableRouter"),
 		logicalRouterSpec("ToLogicalTopicRouter"), timezoneSpec(), readToInsertSpec(), partitionRoutingSpec(),
-		changedStateSpec(), headerToValueSpec(), schemaChangeFilterSpec()}
+		changedStateSpec(), headerToValueSpec(), schemaChangeFilterSpec(), documentStateSpec()}
 }
 
 // Plugins returns the descriptors of all transforms and predicates.

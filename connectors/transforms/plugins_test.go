@@ -25,7 +25,7 @@ func TestPluginsAreComplete(t *testing.T) {
 			t.Errorf("%s lacks the function of its kind", p.Class)
 		}
 	}
-	if kinds[connectors.TransformationKind] != 26+11+10 || kinds[connectors.PredicateKind] != 3 {
+	if kinds[connectors.TransformationKind] != 26+11+11 || kinds[connectors.PredicateKind] != 3 {
 		t.Errorf("kinds: %v", kinds)
 	}
 	p, ok := reg.Find(pkg + "HoistField$Key")

@@ -16,7 +16,7 @@ type eventPlan struct {
 
 	changed, deleted *rowPlan
 	deletedTopic     int // slot of the topic's name in a deleted row; -1 until it is known
-	// rest is for deleted rows of which fields have been dropped, by their schemas.
+	// rest is for deleted rows of which fields have been dropped, and for documents, by their schemas.
 	rest *data.SchemaCache[*rowPlan]
 }
 

@@ -380,6 +380,13 @@ var examples = map[string]example{
 	"io.debezium.transforms.HeaderToValue": {class: "HeaderToValue", settings: "headers=site\nfields=site\noperation=move",
 		in:  "header    site=eu\nevent     " + readEvent,
 		out: `value     {"before":null,"after":{"id":7,"at":null},"op":"r","site":"eu"}`},
+	"io.debezium.connector.mongodb.transforms.ExtractNewDocumentState": {class: "ExtractNewDocumentState",
+		settings: "flatten.struct=true",
+		in: `key+schema {"schema":{"type":"struct","name":"c.Key","fields":[{"field":"id","type":"string"}]},` +
+			`"payload":{"id":"7"}}` + "\n" + `value+schema {"schema":{"type":"struct","name":"c.Envelope","fields":[` +
+			`{"field":"after","type":"string"}]},"payload":{"after":"{\"to\": {\"zip\": 3011}}"}}`,
+		out: `key       {"id":7}` + "\n" + `value+schema {"schema":{"type":"struct","fields":[{"type":"int32",` +
+			`"optional":true,"field":"to_zip"}],"optional":false,"name":"c"},"payload":{"to_zip":3011}}`},
 	"io.debezium.transforms.SchemaChangeEventFilter": {class: "SchemaChangeEventFilter",
 		settings: "schema.change.event.exclude.list=DATABASE",
 		in: `value+schema {"schema":{"type":"struct","name":"SchemaChangeValue","fields":[{"field":"tableChanges",` +
