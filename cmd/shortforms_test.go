@@ -23,6 +23,8 @@ func formInput(class, setting string) string {
 		return "5400"
 	case strings.HasSuffix(setting, ".cluster.bootstrap.servers"):
 		return "127.0.0.1:1"
+	case setting == "connection.uri", setting == "mongodb.connection.string":
+		return "mongodb://127.0.0.1:1"
 	case setting == "mode":
 		return "bulk"
 	case strings.Contains(setting, "history"):

@@ -28,7 +28,7 @@ got=$(go list -deps . | { grep -E "$test_only" || true; } | xargs)
 [ -z "$got" ] || fail "the program imports [$got], which only tests may import"
 
 minimal=grpcnotrace,nopgxregisterdefaulttypes,troupe_minimal
-drivers='^(github.com/jackc/pgx/v5|github.com/go-sql-driver/mysql|github.com/microsoft/go-mssqldb|modernc.org/sqlite)$'
+drivers='^(github.com/jackc/pgx/v5|github.com/go-sql-driver/mysql|github.com/microsoft/go-mssqldb|modernc.org/sqlite|go.mongodb.org/mongo-driver/v2/mongo)$'
 # links TAGS DRIVER compares the drivers that a build links with the expected one.
 links() {
   local got
@@ -38,6 +38,7 @@ links() {
 links $minimal ""
 links $minimal,troupe_pgcdc github.com/jackc/pgx/v5
 links $minimal,troupe_mysqlcdc github.com/go-sql-driver/mysql
+links $minimal,troupe_mongodb go.mongodb.org/mongo-driver/v2/mongo
 
 go build -tags $minimal -ldflags '-s -w' -o bin/troupe-minimal .
 echo "size of bin/troupe-minimal: $(wc -c <bin/troupe-minimal) bytes"

@@ -2,7 +2,7 @@
 # Installs what the integration tests need and is missing. It starts no service: the tests start their
 # own servers.
 #
-#   scripts/test-deps.sh [PART...]     the default is every part before mongodb
+#   scripts/test-deps.sh [PART...]     the default is every part before postgresql-18
 #
 #   kafka        JDK 17, Maven, and the jars of Apache Kafka, its tools and AvroData
 #   postgresql   Debian's PostgreSQL
@@ -19,7 +19,7 @@
 #   python       the Python modules that cross-check the converters and read Avro and Parquet files
 #   node         Node.js and npm, for the JavaScript clients of the schema registry
 #   clients      kcat and sqlite3, which the quick start uses
-#   mongodb      MongoDB from conda-forge, for the proofs
+#   mongodb      MongoDB from conda-forge
 #   postgresql-18  PostgreSQL 18 from conda-forge, for the proofs
 #   elasticsearch  Elasticsearch from Maven Central, with JDK 17 and Maven, for the proofs
 #   older-kafka  the brokers of Apache Kafka 3.9 and 2.8, for the proofs
@@ -61,9 +61,9 @@ opensearch_dir="$servers/opensearch-$opensearch_version"
 elasticsearch_dir="$servers/elasticsearch-$elasticsearch_version"
 
 all=(kafka postgresql postgresql-17 pgbouncer mariadb mysql vault seaweedfs opensearch chromium nginx iproute2 python
-  node clients)
+  node clients mongodb)
 [ $# -gt 0 ] || set -- "${all[@]}"
-all+=(mongodb postgresql-18 elasticsearch older-kafka older-mysql dist packages gate)
+all+=(postgresql-18 elasticsearch older-kafka older-mysql dist packages gate)
 for part; do
   if [[ " ${all[*]} " != *" $part "* ]]; then
     echo "test-deps: unknown part $part; the parts are: ${all[*]}" >&2

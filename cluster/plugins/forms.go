@@ -31,6 +31,12 @@ func formOf(class string) form {
 		"io.aiven.kafka.connect.opensearch.OpenSearchSinkConnector",
 		"io.aiven.kafka.connect.opensearch.OpensearchSinkConnector":
 		return searchForm()
+	case mongoPackage + "MongoSinkConnector":
+		return mongoSinkForm()
+	case mongoPackage + "MongoSourceConnector":
+		return mongoSourceForm()
+	case "io.debezium.connector.mongodb.MongoDbConnector":
+		return mongoCaptureForm()
 	case "io.aiven.kafka.connect.http.HttpSinkConnector":
 		return httpForm()
 	case "org.apache.kafka.connect.file.FileStreamSourceConnector":

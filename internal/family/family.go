@@ -18,6 +18,8 @@ var classes = map[string][]string{
 	"http":     {"io.aiven.kafka.connect.http.HttpSinkConnector"},
 	"pgcdc":    {"io.debezium.connector.postgresql.PostgresConnector"},
 	"mysqlcdc": {"io.debezium.connector.mysql.MySqlConnector", "io.debezium.connector.mariadb.MariaDbConnector"},
+	"mongodb": {"com.mongodb.kafka.connect.MongoSinkConnector", "com.mongodb.kafka.connect.MongoSourceConnector",
+		"io.debezium.connector.mongodb.MongoDbConnector"},
 	"s3": {"io.confluent.connect.s3.S3SinkConnector", "io.confluent.connect.s3.source.S3SourceConnector",
 		"io.aiven.kafka.connect.s3.AivenKafkaConnectS3SinkConnector"},
 }

@@ -13,12 +13,8 @@ import (
 
 	"github.com/troupeio/troupe/cmd/e2e/internal/harness"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
+	"github.com/troupeio/troupe/internal/testrig/mongotest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
-)
-
-const (
-	mongoKafka    = "org.mongodb.kafka:mongo-kafka-connect:2.0.1:jar:all"
-	debeziumMongo = "io.debezium:debezium-connector-mongodb:3.4.0.Final:tar.gz:plugin"
 )
 
 // spaces leaves out those between names and values, which each connector sets differently.
@@ -59,7 +55,7 @@ func documents(t *testing.T, records []*kgo.Record) map[string]string {
 // record that is no document goes to the dead letter queue, and a restart copies nothing again.
 func TestMongoDB(t *testing.T) {
 	tier.Proof(t)
-	path, addr, name := harness.FetchPlugin(t, mongoKafka)+","+harness.FetchPlugin(t, debeziumMongo), harness.EmbeddedBroker(t), harness.Unique("orders")
+	path, addr, name := harness.FetchPlugin(t, mongotest.MongoJar)+","+harness.FetchPlugin(t, mongotest.DebeziumJar), harness.EmbeddedBroker(t), harness.Unique("orders")
 	server := dbtest.Start(t, dbtest.KindMongoDB)
 	props := harness.PluginProps(t, addr, path)
 	props["plugin.host.isolation"], props["plugin.host.options"] = "node", harness.QuickJIT

@@ -36,6 +36,7 @@ var homes = map[string][]string{
 	"github.com/hashicorp/memberlist":          {"cluster/membership", "cluster/clustertest"},
 	"github.com/twmb/franz-go/pkg/sr":          {"codec/registry"},
 	"github.com/go-mysql-org/go-mysql":         {"connectors/mysqlcdc"},
+	"go.mongodb.org":                           {"connectors/mongodb"},
 	"github.com/linkedin/goavro":               {"connectors/internal/format/avrofile", "internal/preview"},
 	"github.com/parquet-go":                    {"connectors/internal/format/parquetfile"},
 	"github.com/dlclark/regexp2":               {"codec/javaregex"},
@@ -106,7 +107,7 @@ const workerTest = "connectors/connectortest/workertest"
 // connectorFamilies are the folders of connectors that hold connectors.
 var connectorFamilies = []string{"mirror",
 	"file", "csv", "jsonlines", "jdbc", "probe", "pgcdc", "mysqlcdc", "s3", "search", "jar",
-	"httpsink"}
+	"httpsink", "mongodb"}
 
 // connectorOf returns the family that a package belongs to, or "". The file connectors' libraries belong to none.
 func connectorOf(pkg string) string {

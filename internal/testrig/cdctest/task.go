@@ -32,14 +32,30 @@ type Task struct {
 	config    map[string]string
 	task      connectors.SourceTask
 	partition *data.MapValue
+	pollLimit time.Duration
 }
 
 // Start starts a task of the plugin from a stored offset, which may be nil.
 func Start(t testing.TB, plugin connectors.Plugin, config map[string]string, offset *data.MapValue) *Task {
 	t.Helper()
+	return start(t, plugin, config, func(k *Task) { k.Context.Store(k.partition, offset) })
+}
+
+// StartAfter starts a task from the offsets of an earlier task's entries, whichever partition they have. Its polls
+// are not interrupted, so the task may read its server within Poll.
+func StartAfter(t testing.TB, plugin connectors.Plugin, config map[string]string, entries []data.Record) *Task {
+	t.Helper()
+	return start(t, plugin, config, func(k *Task) {
+		k.Context.Commit(entries)
+		k.pollLimit = hangLimit
+	})
+}
+
+func start(t testing.TB, plugin connectors.Plugin, config map[string]string, prepare func(*Task)) *Task {
+	t.Helper()
 	k := &Task{t: t, plugin: plugin, config: config, task: plugin.NewSourceTask(), Context: connectortest.NewContext(t),
-		partition: data.NewStringMap("server", data.OfString(config["topic.prefix"]))}
-	k.Context.Store(k.partition, offset)
+		partition: data.NewStringMap("server", data.OfString(config["topic.prefix"])), pollLimit: 10 * time.Millisecond}
+	prepare(k)
 	k.Close = sync.OnceFunc(func() {
 		if err := k.task.Stop(context.Background()); err != nil {
 			t.Errorf("stopping: %v", err)
@@ -56,9 +72,9 @@ func Start(t testing.TB, plugin connectors.Plugin, config map[string]string, off
 	return k
 }
 
-// Poll polls once, for at most 10 ms.
+// Poll polls once. After [Start], that takes at most 10 ms.
 func (k *Task) Poll() {
-	ctx, cancel := context.WithTimeout(k.t.Context(), 10*time.Millisecond)
+	ctx, cancel := context.WithTimeout(k.t.Context(), k.pollLimit)
 	defer cancel()
 	batch, err := k.task.Poll(ctx)
 	if err != nil && err != ctx.Err() { //nolint:errorlint // only Poll's own context

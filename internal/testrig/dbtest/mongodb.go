@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"syscall"
+	"testing"
 
 	"github.com/troupeio/troupe/internal/testrig/tier"
 )
@@ -24,6 +25,29 @@ const EnvMongoDB = "TROUPE_TEST_MONGOD"
 // mongoDB starts a MongoDB without data, as a replica set of one node: others have no change
 // streams. URL is its connection string.
 func mongoDB(ctx context.Context, options ...string) (*Server, error) {
+	s, err := mongoProcess("mongod", append([]string{"--replSet", "test"}, options...))
+	if err != nil {
+		return nil, err
+	}
+	return s.begin(ctx, func(ctx context.Context) error {
+		member := document{{"_id", int32(0)}, {"host", s.Addr()}}
+		set := document{{"_id", "test"}, {"members", []document{member}}}
+		return mongoCommand(ctx, s.Addr(), "admin", document{{"replSetInitiate", set}})
+	})
+}
+
+// StartMongoProcess is [Start] for a mongod or a mongos whose topology the test sets up.
+func StartMongoProcess(t testing.TB, program string, options ...string) *Server {
+	t.Helper()
+	tier.Integration(t)
+	s, err := mongoProcess(program, options)
+	check(t, err)
+	t.Cleanup(s.Close)
+	check(t, s.Start(t.Context()))
+	return s
+}
+
+func mongoProcess(program string, options []string) (*Server, error) {
 	name := "mongod"
 	if installed, _ := filepath.Glob(filepath.Join(tier.CacheDir(), "mongodb-*", "bin", name)); len(installed) > 0 {
 		name = installed[len(installed)-1]
@@ -40,16 +64,16 @@ func mongoDB(ctx context.Context, options ...string) (*Server, error) {
 	s.who = nil // it runs as anybody, and may lie where only we can read it
 	address := s.Addr()
 	s.path, s.crash = path, syscall.SIGKILL
-	s.args = append([]string{"--dbpath", s.Dir, "--port", strconv.Itoa(s.Port), "--bind_ip", "127.0.0.1", "--nounixsocket",
-		"--replSet", "test", "--wiredTigerCacheSizeGB", "0.25"}, options...)
+	s.args = append([]string{"--port", strconv.Itoa(s.Port), "--bind_ip", host, "--nounixsocket"}, options...)
+	if program == "mongod" {
+		s.args = append(s.args, "--dbpath", s.Dir, "--wiredTigerCacheSizeGB", "0.25")
+	} else {
+		s.path = filepath.Join(filepath.Dir(path), program)
+	}
 	s.ready = func(ctx context.Context) error {
 		return mongoCommand(ctx, address, "admin", document{{"ping", int32(1)}})
 	}
-	return s.begin(ctx, func(ctx context.Context) error {
-		member := document{{"_id", int32(0)}, {"host", address}}
-		set := document{{"_id", "test"}, {"members", []document{member}}}
-		return mongoCommand(ctx, address, "admin", document{{"replSetInitiate", set}})
-	})
+	return s, nil
 }
 
 // document is a BSON document of the few types that we send.
