@@ -19,10 +19,10 @@ export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -tags=$(TAGS) -gcflags=al
 
 # The parts of `make proofs`, the shorter ones first.
 PROOFS := cross examples bench-quick golden-smt golden-debezium golden-converters databases keycloak packages seeds races bounds older-kafka partitions \
-  cdc-faults cdc-takeover cdc-large cdc-kills cdc-migrations verify s3-faults search-faults mirror-faults upgrade copy-applications storms kills pipeline brokers copies once-kills plugin-kills plugins chains iceberg fuzz chaos-cluster chaos
+  cdc-faults cdc-takeover cdc-large cdc-kills cdc-migrations verify s3-faults search-faults mirror-faults mongodb upgrade copy-applications storms kills pipeline brokers copies once-kills plugin-kills plugins chains iceberg fuzz chaos-cluster chaos
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 
-.PHONY: build run kafka-jars dist dist-deb test test-integration test-race proofs list-proofs $(PROOFS) servers mongodb postgresql-18 elasticsearch \
+.PHONY: build run kafka-jars dist dist-deb test test-integration test-race proofs list-proofs $(PROOFS) servers postgresql-18 elasticsearch \
   schemas bench lint api size vulncheck fmt docs pictures host-jar clean
 
 build:
@@ -64,14 +64,13 @@ list-proofs:
 # The targets that need servers install them first.
 test-integration seeds races bounds partitions storms kills copies once-kills plugin-kills plugins chains iceberg chaos \
   databases keycloak pictures pipeline brokers older-kafka cdc-faults cdc-takeover cdc-large cdc-kills cdc-migrations s3-faults search-faults upgrade: servers
-seeds bounds plugins: mongodb
 seeds cdc-faults: postgresql-18
 seeds bounds search-faults: elasticsearch
 
 servers:
 	@scripts/test-deps.sh
 
-mongodb postgresql-18:
+postgresql-18:
 	@scripts/test-deps.sh $@
 
 elasticsearch:
@@ -200,6 +199,9 @@ search-faults: build
 # MirrorMaker between two Kafka clusters, and beside Java's. ONLY=Gaps selects tests.
 mirror-faults: build
 	TROUPE_MIRROR_KILLS=$${KILLS:-10} $(PROOF) -v -run '$(ONLY)' ./cmd/e2e/mirror
+
+mongodb: build servers
+	TROUPE_MONGODB_KILLS=$${KILLS:-10} $(PROOF) -v -run '$(ONLY)' ./connectors/mongodb ./cmd/e2e/mongodb
 
 # The released build is killed in snapshots and uploads, and this one continues. ONLY=exactly-once selects a mode.
 upgrade: build
