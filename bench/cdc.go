@@ -131,11 +131,11 @@ func (s *cdcServer) withSchemas(ctx context.Context, e *env, plugin string) (met
 	if err != nil {
 		return nil, err
 	}
-	written, err := c.steady(ctx)
+	written, err := c.steady(ctx, c.insert)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.pileUp(ctx, n); err != nil {
+	if err := c.pileUp(ctx, n, c.insert); err != nil {
 		return nil, err
 	}
 	stream, err := c.catchUp(ctx)
@@ -161,9 +161,9 @@ func (s *cdcServer) withoutSchemas(ctx context.Context, e *env) (metrics, error)
 	}
 	var peer time.Duration
 	if s.kind == dbtest.KindPostgreSQL {
-		peer, err = c.recvlogical(ctx, func() error { return c.pileUp(ctx, n) })
+		peer, err = c.recvlogical(ctx, func() error { return c.pileUp(ctx, n, c.insert) })
 	} else {
-		err = c.pileUp(ctx, n)
+		err = c.pileUp(ctx, n, c.insert)
 	}
 	if err != nil {
 		return nil, err

@@ -76,6 +76,9 @@ func (c *capture) close() {
 	c.env.deleteTopic(c.topic)
 }
 
+// inserter adds the next n orders, and counts them in [capture.rows].
+type inserter func(ctx context.Context, n int) error
+
 // insert adds the next n orders to the table, in one transaction.
 func (c *capture) insert(ctx context.Context, n int) error {
 	c.rows += n
@@ -120,7 +123,7 @@ func (c *capture) snapshot(ctx context.Context, n int) (use, error) {
 }
 
 // steady inserts rows at an even rate. It returns when each row was written, by id, without those of the warm-up.
-func (c *capture) steady(ctx context.Context) (map[int64]time.Time, error) {
+func (c *capture) steady(ctx context.Context, insert inserter) (map[int64]time.Time, error) {
 	const eachTick = steadyChanges / int(time.Second/steadyEvery)
 	written := map[int64]time.Time{}
 	tick := time.NewTicker(steadyEvery)
@@ -128,7 +131,7 @@ func (c *capture) steady(ctx context.Context) (map[int64]time.Time, error) {
 	for i := range int(steadyTime / steadyEvery) {
 		<-tick.C
 		begin := time.Now()
-		if err := c.insert(ctx, eachTick); err != nil {
+		if err := insert(ctx, eachTick); err != nil {
 			return nil, err
 		}
 		if i == 0 { // the stream may start some time after the snapshot's last record
@@ -146,7 +149,7 @@ func (c *capture) steady(ctx context.Context) (map[int64]time.Time, error) {
 }
 
 // pileUp stops the connector and inserts n rows.
-func (c *capture) pileUp(ctx context.Context, n int) error {
+func (c *capture) pileUp(ctx context.Context, n int, insert inserter) error {
 	if err := c.worker.request(ctx, c.name, "stop"); err != nil {
 		return err
 	}
@@ -154,7 +157,7 @@ func (c *capture) pileUp(ctx context.Context, n int) error {
 		return err
 	}
 	for range n / backlogTransaction {
-		if err := c.insert(ctx, backlogTransaction); err != nil {
+		if err := insert(ctx, backlogTransaction); err != nil {
 			return err
 		}
 	}

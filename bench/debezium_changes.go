@@ -135,6 +135,25 @@ type captureOf struct {
 
 // eachCaptured reads the first n records of a topic.
 func eachCaptured(ctx context.Context, addr, topic string, n int, do func(int, *kgo.Record, *captureOf) error) error {
+	return checkRecords(ctx, addr, topic, n, func(i int, r *kgo.Record) error {
+		var c captureOf
+		payload := r.Value
+		if _, rest, ok := bytes.Cut(r.Value, []byte(`},"payload":`)); ok { // JsonConverter with schemas
+			payload = bytes.TrimSuffix(rest, []byte("}"))
+		}
+		err := json.Unmarshal(payload, &c)
+		if err == nil {
+			err = do(i, r, &c)
+		}
+		if err != nil {
+			return fmt.Errorf("%w: %s", err, payload)
+		}
+		return nil
+	})
+}
+
+// checkRecords calls do for each record of a topic that must have n.
+func checkRecords(ctx context.Context, addr, topic string, n int, do func(int, *kgo.Record) error) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		return fmt.Errorf("checking topic %s: %w", topic, err)
@@ -149,17 +168,8 @@ func eachCaptured(ctx context.Context, addr, topic string, n int, do func(int, *
 			if i == n {
 				return fmt.Errorf("checking topic %s: it has more than %d records", topic, n)
 			}
-			var c captureOf
-			payload := r.Value
-			if _, rest, ok := bytes.Cut(r.Value, []byte(`},"payload":`)); ok { // JsonConverter with schemas
-				payload = bytes.TrimSuffix(rest, []byte("}"))
-			}
-			err := json.Unmarshal(payload, &c)
-			if err == nil {
-				err = do(i, r, &c)
-			}
-			if err != nil {
-				return fmt.Errorf("checking topic %s: record %d: %w: %s", topic, i, err, payload)
+			if err := do(i, r); err != nil {
+				return fmt.Errorf("checking topic %s: record %d: %w", topic, i, err)
 			}
 			i++
 		}

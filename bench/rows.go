@@ -146,7 +146,8 @@ var rows = append([]row{
 		ours: true, note: growthNote},
 	{key: "classes", title: "each transform, predicate and converter by itself, one thread", brokerless: true,
 		metrics: classMetrics(), table: classTable, run: runClasses, timeout: classesTimeout, note: classesNote},
-}, slices.Concat(jdbcRows(), cdcRows(), copyRows(), []row{verifyRow()}, mirrorRows(), sinkRows(), debeziumRows())...)
+}, slices.Concat(jdbcRows(), cdcRows(), copyRows(), []row{verifyRow()}, mirrorRows(), mongoRows(),
+	sinkRows(), debeziumRows())...)
 
 // nearBare is as good as the bare client but for what a worker does besides.
 const nearBare = 0.8
