@@ -1,11 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"strings"
 	"time"
@@ -174,11 +177,23 @@ func (r *mirrorRun) copy(ctx context.Context, decodes bool) (u use, err error) {
 		u, err = r.runBare(ctx, "mirror", r.topic, remote, r.records, complete)
 	} else {
 		u, err = r.runOn(ctx, r.worker, config, complete)
+		err = cmp.Or(err, r.stopConnectors(ctx))
 	}
 	if err != nil {
 		return u, err
 	}
 	return u, r.compare(ctx, remote)
+}
+
+// stopConnectors keeps finished copies out of the next measurement.
+func (r *mirrorRun) stopConnectors(ctx context.Context) error {
+	var names []string
+	_, body, err := r.worker.do(ctx, http.MethodGet, "/connectors", nil)
+	err = cmp.Or(err, json.Unmarshal(body, &names))
+	for _, name := range names {
+		err = cmp.Or(err, r.worker.request(ctx, name, "stop"))
+	}
+	return err
 }
 
 func (r *mirrorRun) compare(ctx context.Context, remote string) error {

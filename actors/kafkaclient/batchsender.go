@@ -34,9 +34,11 @@ var batchBackoff = retry.Backoff{Initial: 50 * time.Millisecond, Max: time.Secon
 // leader.
 type batchSender struct {
 	*Sender
-	pending atomic.Int64 // the promises that were not called yet
-	wake    chan struct{}
-	results chan *batchRequest
+	pending  atomic.Int64  // the promises that were not called yet
+	timeout  time.Duration // of a request at the broker
+	producer atomic.Pointer[producerID]
+	wake     chan struct{}
+	results  chan *batchRequest
 
 	queuesMu sync.Mutex
 	queues   map[connectors.TopicPartition]*batchQueue
@@ -45,6 +47,11 @@ type batchSender struct {
 	lent       map[*batchQueue]bool
 	busy       map[int32]bool
 	roundTrips map[int32]time.Duration // close to the shortest recent one of each leader
+}
+
+type producerID struct {
+	id    int64
+	epoch int16
 }
 
 // batchRequest is one produce request, or one look-up of leaders if leader is -1.
@@ -59,6 +66,7 @@ func newBatchSender(s *Sender) *batchSender {
 	b := &batchSender{Sender: s, wake: make(chan struct{}, 1), results: make(chan *batchRequest),
 		queues: make(map[connectors.TopicPartition]*batchQueue), lent: make(map[*batchQueue]bool),
 		busy: make(map[int32]bool), roundTrips: make(map[int32]time.Duration)}
+	b.timeout, _ = s.Client.OptValue(kgo.ProduceRequestTimeout).(time.Duration)
 	s.wg.Go(b.run)
 	return b
 }
@@ -138,6 +146,8 @@ func (b *batchSender) serve(r *batchRequest) {
 	step := b.send
 	if r.leader < 0 {
 		step = b.locate
+	} else if b.producer.Load() == nil {
+		step = b.identify
 	}
 	if err := step(r); err != nil && !b.over() {
 		b.Stop()
@@ -197,16 +207,21 @@ func (b *batchSender) locate(r *batchRequest) error {
 	return nil
 }
 
-func (b *batchSender) send(r *batchRequest) error {
-	id, epoch, err := b.Client.ProducerID(b.life)
-	if err != nil && ClassOfOwn(err) != connectors.Transient {
-		// The client keeps such an error, so only a new task notices a right that is granted later.
-		return batchError(r.queues[0], connectors.Transient, err)
-	} else if err != nil {
+// identify gets the producer's ID, for the next attempt.
+func (b *batchSender) identify(r *batchRequest) error {
+	switch id, epoch, err := b.Client.ProducerID(b.life); {
+	case err == nil:
+		b.producer.CompareAndSwap(nil, &producerID{id, epoch})
+	case ClassOfOwn(err) == connectors.Transient:
 		b.postpone(err, r.queues...)
-		return nil
+	default: // the client keeps such an error, so only a new task notices a right that is granted later
+		return batchError(r.queues[0], connectors.Transient, err)
 	}
-	req, sent, err := b.build(r, id, epoch)
+	return nil
+}
+
+func (b *batchSender) send(r *batchRequest) error {
+	req, sent, err := b.build(r, b.producer.Load())
 	if err != nil {
 		return err
 	}
@@ -233,10 +248,9 @@ func (b *batchSender) send(r *batchRequest) error {
 }
 
 // build fills a request up to max.request.size. Its first batch may be larger, and the broker decides about that.
-func (b *batchSender) build(r *batchRequest, id int64, epoch int16,
+func (b *batchSender) build(r *batchRequest, as *producerID,
 ) (*kmsg.ProduceRequest, map[connectors.TopicPartition]*batchQueue, error) {
-	timeout, _ := b.Client.OptValue(kgo.ProduceRequestTimeout).(time.Duration)
-	req := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: int32(timeout.Milliseconds())}
+	req := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: int32(b.timeout.Milliseconds())}
 	sent, topics := make(map[connectors.TopicPartition]*batchQueue), make(map[string]int)
 	capacity := int(b.sizes.requests())
 	for _, q := range r.queues {
@@ -247,7 +261,7 @@ func (b *batchSender) build(r *batchRequest, id int64, epoch int16,
 		if capacity -= len(batch) + len(q.Topic) + 32; capacity < 0 && len(sent) > 0 {
 			break
 		}
-		batch.Stamp(id, epoch, q.sequence)
+		batch.Stamp(as.id, as.epoch, q.sequence)
 		if _, ok := topics[q.Topic]; !ok {
 			topics[q.Topic] = len(req.Topics)
 			req.Topics = append(req.Topics, kmsg.ProduceRequestTopic{Topic: q.Topic, TopicID: q.topicID})

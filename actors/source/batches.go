@@ -38,20 +38,10 @@ func tapBatch(tap *pipeline.Tap, b *pipeline.Batch, task int) {
 		return
 	}
 	shown := b.Records[b.FirstLive(0)]
-	decoded, _ := recordbatch.Batch(shown.Value.Bytes()).Decode(0) // the broker refuses a malformed batch
-	if len(decoded) == 0 {
+	records, _ := recordbatch.Batch(shown.Value.Bytes()).Records() // the broker refuses a malformed batch
+	// The entry has the offset of its last record.
+	if len(records) == 0 || records[len(records)-1].Decode(&shown, new(data.HeaderMaker)) != nil {
 		return
-	}
-	last := decoded[len(decoded)-1] // the entry has its offset
-	valueOf := func(b []byte) data.Value {
-		if b == nil {
-			return data.Null
-		}
-		return data.OfBytes(b)
-	}
-	shown.Key, shown.Value, shown.Timestamp = valueOf(last.Key), valueOf(last.Value), recordbatch.Timestamp(last)
-	for _, h := range last.Headers {
-		shown.Headers = shown.Headers.With(data.Header{Key: h.Key, Schema: data.OptionalBytesSchema, Value: valueOf(h.Value)})
 	}
 	sample := &pipeline.Batch{Records: []data.Record{shown}}
 	sample.Reset(1)

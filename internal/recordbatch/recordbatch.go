@@ -13,10 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupeio/troupe/codec/data"
 )
 
 // Batch is one record batch, or one message of the formats before Kafka 0.11. Only BaseOffset, IsLegacy, CanPass,
-// Codec, Decode and Records apply to the latter.
+// Codec and Records apply to the latter.
 type Batch []byte
 
 // The positions of the header's fields.
@@ -144,16 +146,6 @@ func (b Batch) Stamp(producerID int64, epoch int16, sequence int32) {
 	b.setInt32(crcAt, b.checksum())
 }
 
-// Decode returns the records from an offset on. They may share memory with b.
-func (b Batch) Decode(from int64) ([]*kgo.Record, error) {
-	opts := kgo.ProcessFetchPartitionOpts{Offset: from, DisableCRCValidation: !b.IsLegacy()}
-	got, next := kgo.ProcessFetchPartition(opts, &kmsg.FetchResponseTopicPartition{RecordBatches: b}, decompressor(), nil)
-	if got.Err == nil && !b.IsLegacy() && next <= b.LastOffset() {
-		return nil, errMalformed
-	}
-	return got.Records, got.Err
-}
-
 // Record is a record whose key, value and headers are still encoded.
 type Record struct {
 	Offset, Timestamp int64
@@ -163,7 +155,36 @@ type Record struct {
 // Size returns the bytes of the key, the value and the headers.
 func (r Record) Size() int { return len(r.body) }
 
-// Records decompresses the batch for [Encode].
+// Decode sets the timestamp, the key, the value and the headers of a Connect record. They share memory with r.
+func (r Record) Decode(into *data.Record, headers *data.HeaderMaker) error {
+	body := kbin.Reader{Src: r.body}
+	into.Timestamp = max(r.Timestamp, -1)
+	into.Key = bytesValue(body.VarintBytes())
+	if into.Value = bytesValue(body.VarintBytes()); into.Value.IsNull() {
+		into.ValueSchema = data.OptionalBytesSchema
+	}
+	if n := body.VarintArrayLen(); n > 0 {
+		headers.Begin(data.Headers{})
+		for range n {
+			headers.Add(data.Header{Key: body.VarintString(), Schema: data.OptionalBytesSchema,
+				Value: bytesValue(body.VarintBytes())})
+		}
+		into.Headers = headers.Make()
+	}
+	if !body.Ok() {
+		return errMalformed
+	}
+	return nil
+}
+
+func bytesValue(b []byte) data.Value {
+	if b == nil {
+		return data.Null
+	}
+	return data.OfBytes(b)
+}
+
+// Records decompresses the batch.
 func (b Batch) Records() ([]Record, error) {
 	if b.IsLegacy() {
 		return b.legacyRecords()
@@ -193,16 +214,20 @@ func (b Batch) Records() ([]Record, error) {
 }
 
 func (b Batch) legacyRecords() (records []Record, _ error) {
-	decoded, err := b.Decode(0)
-	for _, r := range decoded {
+	decoded := b.consume()
+	for _, r := range decoded.Records {
 		body := kbin.AppendVarint(kbin.AppendVarintBytes(kbin.AppendVarintBytes(nil, r.Key), r.Value), 0)
-		records = append(records, Record{r.Offset, Timestamp(r), body})
+		records = append(records, Record{r.Offset, max(r.Timestamp.UnixMilli(), -1), body})
 	}
-	return records, err
+	return records, decoded.Err
 }
 
-// Timestamp returns a decoded record's timestamp, or -1 if it has none.
-func Timestamp(r *kgo.Record) int64 { return max(r.Timestamp.UnixMilli(), -1) }
+// consume decodes the batch as franz-go's consumer does, which includes a check of the CRC.
+func (b Batch) consume() kgo.FetchPartition {
+	decoded, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{},
+		&kmsg.FetchResponseTopicPartition{RecordBatches: b}, decompressor(), nil)
+	return decoded
+}
 
 var compressors = sync.OnceValue(func() (all [codecMask + 1]kgo.Compressor) {
 	for codec := range all {

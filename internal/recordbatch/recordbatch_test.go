@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupeio/troupe/codec/data"
 )
 
 var value = strings.Repeat("value", 50)
@@ -35,10 +37,10 @@ func TestEncode(t *testing.T) {
 		if err != nil || !b.CanPass() || b.Codec() != codec || b.MaxTimestamp() != 1234 {
 			t.Fatalf("%v: %x, %v", codec, b, err)
 		}
-		got, err := b.Decode(0)
-		if err != nil || len(got) != 2 || Timestamp(got[0]) != 1234 || Timestamp(got[1]) != -1 || got[1].Offset != 1 ||
+		got := b.consume().Records
+		if len(got) != 2 || got[0].Timestamp.UnixMilli() != 1234 || got[1].Timestamp.UnixMilli() != -1 || got[1].Offset != 1 ||
 			got[1].Key != nil || string(got[1].Value) != value || got[1].ProducerID != 5 || got[1].ProducerEpoch != 6 {
-			t.Errorf("%v: %+v, %v", codec, got, err)
+			t.Errorf("%v: %+v", codec, got)
 		}
 	}
 }
@@ -65,7 +67,11 @@ func FuzzBatch(f *testing.F) {
 		if b == nil {
 			return
 		}
-		if records, _ := b.Records(); len(records) > 0 && !Encode(records, b.Codec()).CanPass() {
+		records, _ := b.Records()
+		for _, r := range records {
+			_ = r.Decode(new(data.Record), new(data.HeaderMaker)) // it must not panic
+		}
+		if len(records) > 0 && !Encode(records, b.Codec()).CanPass() {
 			t.Error("an encoded batch cannot pass")
 		}
 	})

@@ -9,7 +9,6 @@ import (
 	"github.com/troupeio/troupe/connectors/mirror/internal/flow"
 	"github.com/troupeio/troupe/connectors/mirror/internal/offsetmap"
 	"github.com/troupeio/troupe/internal/mirroring"
-	"github.com/troupeio/troupe/internal/recordbatch"
 )
 
 const (
@@ -108,7 +107,7 @@ func (m *mapping) lastRecord(ctx context.Context, from, to int64) (last *kgo.Rec
 func (m *mapping) match(ctx context.Context, original *kgo.Record, place offsetmap.Place, step int64,
 ) (translation, error) {
 	result, from := translation{place.Down, mirroring.Approximate}, place.Down
-	if timestamp := recordbatch.Timestamp(original); timestamp >= 0 {
+	if timestamp := original.Timestamp.UnixMilli(); timestamp >= 0 {
 		first, err := m.flow.Target.OffsetAt(ctx, m.Target, timestamp)
 		if err != nil || first < 0 {
 			return result, err

@@ -36,9 +36,14 @@ type chunk struct {
 	uncommitted   bool                 // a transactional batch was copied without regard to its outcome
 }
 
-// newFetch names the leader's epoch, so that a new leader refuses the request until the position is checked.
-func newFetch(client *kgo.Client, leader int32, partitions []*partition) *fetch {
-	req := kmsg.NewPtrFetchRequest()
+// fetcher creates requests with a consumer's properties.
+type fetcher struct {
+	request        kmsg.FetchRequest // without topics
+	partitionBytes int32
+}
+
+func newFetcher(client *kgo.Client) fetcher {
+	req := kmsg.NewFetchRequest()
 	wait, _ := client.OptValue(kgo.FetchMaxWait).(time.Duration)
 	partitionBytes, _ := client.OptValue(kgo.FetchMaxPartitionBytes).(int32)
 	req.MinBytes, _ = client.OptValue(kgo.FetchMinBytes).(int32)
@@ -47,6 +52,12 @@ func newFetch(client *kgo.Client, leader int32, partitions []*partition) *fetch 
 	if kafkajob.ReadsCommitted(client) {
 		req.IsolationLevel = 1
 	}
+	return fetcher{req, partitionBytes}
+}
+
+// newFetch names the leader's epoch, so that a new leader refuses the request until the position is checked.
+func (t fetcher) newFetch(leader int32, partitions []*partition) *fetch {
+	req := new(t.request)
 	f := &fetch{leader: leader, request: req}
 	// The broker fills its response in the order of the request, so each partition must sometimes be the first.
 	first := rand.IntN(len(partitions))
@@ -56,7 +67,7 @@ func newFetch(client *kgo.Client, leader int32, partitions []*partition) *fetch 
 		}
 		part, topic := kmsg.NewFetchRequestTopicPartition(), &req.Topics[len(req.Topics)-1]
 		part.Partition, part.FetchOffset = p.Partition, p.position.Next
-		part.CurrentLeaderEpoch, part.PartitionMaxBytes = p.log.Epoch, partitionBytes
+		part.CurrentLeaderEpoch, part.PartitionMaxBytes = p.log.Epoch, t.partitionBytes
 		topic.Partitions = append(topic.Partitions, part)
 		f.chunks = append(f.chunks, chunk{partition: p, readCommitted: req.IsolationLevel == 1})
 	}

@@ -10,7 +10,7 @@ import (
 // A poll ends with the batch that reaches one of these limits.
 const (
 	pollEntries = 1000
-	pollBytes   = 512 << 10
+	pollBytes   = 4 << 20
 )
 
 // output collects the result of one poll.
@@ -85,14 +85,10 @@ func (o *output) ship(s *shipment, first int64) {
 
 // addBatch adds the records of b from the partition's position on.
 func (o *output) addBatch(s *shipment, b recordbatch.Batch) error {
-	from := s.partition.position.Next
-	if !o.task.Delivery.Batches {
-		return o.addRecords(s, b, from)
-	}
-	entry := int32(len(o.records))
-	if b.CanPass() && b.BaseOffset() >= from {
+	from, entry, whole := s.partition.position.Next, int32(len(o.records)), o.task.Delivery.Batches
+	if whole && b.CanPass() && b.BaseOffset() >= from {
 		s.spans = append(s.spans, span{entry: entry, up: b.BaseOffset(), count: int64(b.Count())})
-		o.add(s.partition, b.MaxTimestamp(), nil, b)
+		o.addWhole(s.partition, b)
 		return nil
 	}
 	records, err := b.Records()
@@ -100,53 +96,37 @@ func (o *output) addBatch(s *shipment, b recordbatch.Batch) error {
 	if err != nil || len(records) == 0 {
 		return err
 	}
+	if s.spans = slices.Grow(s.spans, len(records)); !whole {
+		return o.addRecords(s, records)
+	}
 	for i, r := range records {
 		s.spans = append(s.spans, span{entry: entry, skip: int32(i), up: r.Offset, count: 1})
 	}
-	b = recordbatch.Encode(records, b.Codec())
-	o.add(s.partition, b.MaxTimestamp(), nil, b)
+	o.addWhole(s.partition, recordbatch.Encode(records, b.Codec()))
 	return nil
 }
 
-func (o *output) addRecords(s *shipment, b recordbatch.Batch, from int64) error {
-	records, err := b.Decode(from)
-	if err != nil {
-		return err
-	}
+func (o *output) addWhole(p *partition, b recordbatch.Batch) {
+	entry := o.add(p, len(b))
+	entry.Timestamp, entry.Value = max(b.MaxTimestamp(), -1), data.OfBytes(b)
+}
+
+func (o *output) addRecords(s *shipment, records []recordbatch.Record) error {
 	if o.records == nil {
 		o.records = o.task.tc.Batch(pollEntries + len(records))
 	}
-	s.spans = slices.Grow(s.spans, len(records))
 	for _, r := range records {
 		s.spans = append(s.spans, span{entry: int32(len(o.records)), up: r.Offset, count: 1})
-		added := o.add(s.partition, recordbatch.Timestamp(r), r.Key, r.Value)
-		if len(r.Headers) == 0 {
-			continue
+		if err := r.Decode(o.add(s.partition, r.Size()), &o.headers); err != nil {
+			return err
 		}
-		o.headers.Begin(data.Headers{})
-		for _, h := range r.Headers {
-			o.headers.Add(data.Header{Key: h.Key, Schema: data.OptionalBytesSchema, Value: bytesValue(h.Value)})
-		}
-		added.Headers = o.headers.Make()
 	}
 	return nil
 }
 
-func (o *output) add(p *partition, timestamp int64, key, value []byte) *data.Record {
-	o.bytes += len(key) + len(value)
-	o.records = append(o.records, data.Record{Topic: p.remote, Partition: p.Partition, Timestamp: timestamp,
-		KeySchema: data.OptionalBytesSchema, Key: bytesValue(key), ValueSchema: data.BytesSchema, Value: bytesValue(value),
-		SourcePartition: p.key, TimestampType: data.NoTimestampType})
-	r := &o.records[len(o.records)-1]
-	if value == nil {
-		r.ValueSchema = data.OptionalBytesSchema
-	}
-	return r
-}
-
-func bytesValue(b []byte) data.Value {
-	if b == nil {
-		return data.Null
-	}
-	return data.OfBytes(b)
+func (o *output) add(p *partition, bytes int) *data.Record {
+	o.bytes += bytes
+	o.records = append(o.records, data.Record{Topic: p.remote, Partition: p.Partition, SourcePartition: p.key,
+		KeySchema: data.OptionalBytesSchema, ValueSchema: data.BytesSchema, TimestampType: data.NoTimestampType})
+	return &o.records[len(o.records)-1]
 }

@@ -36,6 +36,7 @@ type reader struct {
 	opener   *opener
 	opened   chan []*partition
 	opening  bool
+	fetcher  fetcher
 	fetched  chan *fetch
 	current  *fetch         // the response that is being read
 	busy     map[int32]bool // the leaders with a fetch
@@ -48,7 +49,8 @@ type reader struct {
 func newReader(t *Task) *reader {
 	// No send blocks: there is one opener, and each fetch has a partition of its own.
 	return &reader{task: t, opener: &opener{task: t, syncs: t.flow.NewSyncs()}, opened: make(chan []*partition, 1),
-		fetched: make(chan *fetch, len(t.partitions)), busy: make(map[int32]bool), troubles: map[*partition]*trouble{}}
+		fetched: make(chan *fetch, len(t.partitions)), busy: make(map[int32]bool), fetcher: newFetcher(t.client),
+		troubles: map[*partition]*trouble{}}
 }
 
 // read adds the next records to out. It may add none.
@@ -157,7 +159,7 @@ func (r *reader) startFetches() {
 	}
 	for leader, partitions := range byLeader {
 		r.busy[leader] = true
-		f := newFetch(r.task.client, leader, partitions)
+		f := r.fetcher.newFetch(leader, partitions)
 		r.task.spawn(func(ctx context.Context) {
 			f.send(ctx, r.task.client)
 			r.fetched <- f
