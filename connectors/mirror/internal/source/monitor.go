@@ -86,22 +86,26 @@ func (m *monitor) checkProperties(ctx context.Context) {
 	targets, targetErr := describeProperties(ctx, m.flow.Target, remotes...)
 	err, every := cmp.Or(sourceErr, targetErr), m.flow.Interval("sync.topic.configs")
 	var risks []connectors.Finding
+	conflicts := make(timestampConflicts)
 	for i, remote := range remotes {
 		source, target := sources[topics[i]], targets[remote]
 		if source == nil || target == nil {
 			continue
 		}
-		if risks = append(risks, timestampRisks(remote, source, target)...); every > 0 {
+		if conflicts.check(remote, source, target); every > 0 {
 			refused, failure := copyProperties(ctx, m.flow, remote, source, target)
 			risks, err = append(risks, refused...), cmp.Or(err, failure)
 		}
 	}
-	if every > 0 {
+	if risks = append(risks, conflicts.risks()...); every > 0 {
 		risks = append(risks, refusalRisks("topic properties", "sync.topic.configs.enabled", err)...)
 	}
 	connectors.SetRisks(m.task.tc, "properties", risks)
-	if err == nil && len(risks) == 0 {
-		m.propertiesDue = time.Now().Add(cmp.Or(every, propertiesInterval))
+	if every = cmp.Or(every, propertiesInterval); len(risks) > 0 {
+		every = min(every, time.Minute) // so that a cure shows soon
+	}
+	if err == nil {
+		m.propertiesDue = time.Now().Add(every)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/mirror/internal/flow"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/errtext"
 	"github.com/troupeio/troupe/internal/kafkajob"
 )
 
@@ -141,27 +142,39 @@ func alter(ctx context.Context, c *flow.Cluster, topic string, changes ...kadm.A
 	return c.Failure("altering the properties of "+topic, err)
 }
 
-// timestampRisks finds the properties with which a copy replaces timestamps, or refuses some that the source has.
-func timestampRisks(remote string, source, target properties) (risks []connectors.Finding) {
+// timestampConflict is a property with which copies replace timestamps, or refuse some that the source has.
+type timestampConflict struct{ property, effect, cure string }
+
+// timestampConflicts has the target topics of each conflict. A broker's default affects all of them.
+type timestampConflicts map[timestampConflict][]string
+
+func (c timestampConflicts) check(remote string, source, target properties) {
 	const kind, after, forever = "message.timestamp.type", "message.timestamp.after.max.ms", "9223372036854775807"
-	add := func(name, effect, value string) {
-		subject := name + " of " + remote
-		risks = append(risks, flow.Risk(subject, fmt.Sprintf("The %s is %s, so the target %s.", subject, target.text(name),
-			effect), advice.Outside("Have config.properties.exclude list the property, and set it to "+value+
-			" on the target topic.")))
-	}
+	add := func(x timestampConflict) { c[x] = append(c[x], remote) }
 	if target.text(kind) == "LogAppendTime" {
-		add(kind, "replaces the timestamps", "CreateTime")
-		return risks
+		add(timestampConflict{kind, "replaces the timestamps", "CreateTime"})
+		return
 	}
 	for _, name := range []string{"message.timestamp.before.max.ms", "message.timestamp.difference.max.ms"} {
 		if _, limited := target.duration(name); limited {
-			add(name, "refuses records that are copied later than that", forever)
+			add(timestampConflict{name, "refuses records that are copied too late", forever})
 		}
 	}
 	allowed, sourceLimits := source.duration(after)
 	if limit, limited := target.duration(after); limited && (!sourceLimits || allowed > limit) {
-		add(after, "refuses future timestamps that the source accepts", forever)
+		add(timestampConflict{after, "refuses future timestamps that the source accepts", forever})
+	}
+}
+
+func (c timestampConflicts) risks() (risks []connectors.Finding) {
+	for x, topics := range c {
+		which := topics[0]
+		if len(topics) > 1 {
+			which += " and " + errtext.Count(len(topics)-1, "other topic")
+		}
+		risks = append(risks, flow.Risk(x.property,
+			fmt.Sprintf("The target %s, because of the %s of %s.", x.effect, x.property, which),
+			advice.Outside("Have config.properties.exclude list the property, and set it to "+x.cure+" at the target.")))
 	}
 	return risks
 }
