@@ -176,6 +176,8 @@ func TestLeaderChanges(t *testing.T) {
 			for _, settings := range paths {
 				out, in := n.flowOf(t, survivor, n.kafka, settings...), n.newFlow(t, n.kafka, survivor, 3, settings...)
 				must(t, kafka.CreateTopic(t.Context(), out.name, nil, 2, 1, 3))
+				// Kafka 4's default would refuse timestamps that Kafka 2.8 accepts, which is a risk.
+				harness.CreateTopic(t, n.kafka, out.target.topic, 3, "message.timestamp.after.max.ms", "9223372036854775807")
 				out.start("offset-syncs.topic.replication.factor", "3")
 				in.config["replication.factor"], in.config["checkpoints.topic.replication.factor"] = "3", "3"
 				in.start()
@@ -183,6 +185,7 @@ func TestLeaderChanges(t *testing.T) {
 			}
 			for f := range stops {
 				f.target.waitEnd(300)
+				f.placeGroups(100) // Kafka creates its offsets topic only while it has three brokers
 			}
 			must(t, kafka.Broker(2).Kill())
 			must(t, kafka.AwaitFailover(t.Context(), 2))
