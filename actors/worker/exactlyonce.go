@@ -103,7 +103,7 @@ func (b *builder) transactional(ctx context.Context, p *parts, task connectors.S
 		b.common.Log.Warn(err.Error()) // a stored configuration still runs
 	}
 	sizes := &batchSizes{next: topics, most: make(map[string]int32)}
-	anySize := copyingDefaults(task, props)
+	anySize := p.copyingDefaults(task, props)
 	if anySize {
 		props[requestSizeProperty] = strconv.Itoa(copiedRecordBytes)
 	}

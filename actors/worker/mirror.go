@@ -7,6 +7,8 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 	"github.com/troupeio/troupe/internal/mirroring"
+	"github.com/troupeio/troupe/internal/recordbatch"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const (
@@ -18,12 +20,15 @@ const (
 
 // copyingDefaults gives the producer of a [mirroring.Copier] its compression. It reports whether the size of a record
 // is left to the brokers.
-func copyingDefaults(task connectors.SourceTask, props map[string]string) (anySize bool) {
+func (p *parts) copyingDefaults(task connectors.SourceTask, props map[string]string) (anySize bool) {
 	if _, copies := task.(mirroring.Copier); !copies {
 		return false
 	}
 	if props[compressionProperty] == "" {
 		props[compressionProperty] = "lz4"
+	}
+	if props[compressionProperty] == "lz4" && props["compression.lz4.level"] == "" {
+		p.producerOpts = append(p.producerOpts, kgo.WithCompressor(recordbatch.LZ4{}))
 	}
 	return props[requestSizeProperty] == ""
 }

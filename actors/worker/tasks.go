@@ -96,6 +96,8 @@ type parts struct {
 	converters *pipeline.Converters
 	errors     *pipeline.Errors
 	stages     []*connectors.Stage // to close
+
+	producerOpts []kgo.Opt // for the task's producers, after those of their properties
 }
 
 func (b *builder) shared(ctx context.Context) (_ *parts, err error) {
@@ -387,7 +389,7 @@ func (b *builder) source(ctx context.Context) (_ *source.Parts, err error) {
 	} else {
 		id := "connector-producer-" + b.id.String()
 		props := kafkaprops.ProducerProps(b.w.Props, p.config, id)
-		anySize := copyingDefaults(plugin, props)
+		anySize := p.copyingDefaults(plugin, props)
 		if producer, err = b.producer(ctx, p, props, id, &b.info.Metrics.Traffic, nil); anySize {
 			producer.MaxRecord = copiedRecordBytes
 		}
@@ -433,7 +435,7 @@ func (b *builder) producer(ctx context.Context, p *parts, props map[string]strin
 	if more != nil {
 		res.Opts = append(res.Opts, more(res.Settings))
 	}
-	client, err := kgo.NewClient(res.Opts...)
+	client, err := kgo.NewClient(append(res.Opts, p.producerOpts...)...)
 	if err != nil {
 		return kafkaclient.SenderConfig{}, configurationError("making the producer", err)
 	}

@@ -189,7 +189,7 @@ func (b Batch) Records() ([]Record, error) {
 	if b.IsLegacy() {
 		return b.legacyRecords()
 	}
-	plain, err := decompressor().Decompress(b[headerSize:], b.Codec())
+	plain, err := decompress(b[headerSize:], b.Codec())
 	if err != nil {
 		return nil, fmt.Errorf("decompressing a record batch: %w", err)
 	}
@@ -231,9 +231,9 @@ func (b Batch) consume() kgo.FetchPartition {
 
 var compressors = sync.OnceValue(func() (all [codecMask + 1]kgo.Compressor) {
 	for codec := range all {
-		all[codec], _ = kgo.DefaultCompressor(kgo.Lz4Compression()) // only an unknown codec is an error
+		all[codec] = LZ4{}
 	}
-	all[kgo.CodecGzip], _ = kgo.DefaultCompressor(kgo.GzipCompression())
+	all[kgo.CodecGzip], _ = kgo.DefaultCompressor(kgo.GzipCompression()) // only an unknown codec is an error
 	all[kgo.CodecZstd], _ = kgo.DefaultCompressor(kgo.ZstdCompression())
 	return all
 })

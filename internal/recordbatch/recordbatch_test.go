@@ -2,10 +2,12 @@ package recordbatch
 
 import (
 	"bytes"
+	"errors"
 	"hash/crc32"
 	"strings"
 	"testing"
 
+	"github.com/pierrec/lz4/v4"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -75,4 +77,29 @@ func FuzzBatch(f *testing.F) {
 			t.Error("an encoded batch cannot pass")
 		}
 	})
+}
+
+func TestLZ4(t *testing.T) {
+	for name, row := range map[string]struct {
+		repeats int
+		option  lz4.Option
+		usual   bool
+	}{
+		"one block":       {1000, lz4.ChecksumOption(true), true},
+		"Java's blocks":   {1000, lz4.BlockSizeOption(lz4.Block64Kb), true},
+		"no checksum":     {1, lz4.ChecksumOption(false), true},
+		"block checksums": {1, lz4.BlockChecksumOption(true), false},
+		"large":           {5000, lz4.BlockSizeOption(lz4.Block64Kb), false},
+	} {
+		var frame bytes.Buffer
+		w, want := lz4.NewWriter(&frame), strings.Repeat(value, row.repeats)
+		applied := w.Apply(row.option)
+		if _, err := w.Write([]byte(want)); errors.Join(applied, err, w.Close()) != nil {
+			t.Fatalf("%s: the frame cannot be written", name)
+		}
+		got, err := decompress(frame.Bytes(), kgo.CodecLz4)
+		if usual := decompressUsualLZ4(frame.Bytes()) != nil; string(got) != want || usual != row.usual {
+			t.Errorf("%s: %d of %d bytes, usual %t, %v", name, len(got), len(want), usual, err)
+		}
+	}
 }
