@@ -159,7 +159,7 @@ func TestNoGaps(t *testing.T) {
 		harness.CreateTopic(f.t, n.kafka, f.target.topic, 1, "max.message.bytes", "40000")
 		f.source.send(f.source.next(5000), kgo.ProducerBatchCompression(kgo.NoCompression()))
 		large := f.source.next(1)
-		large[0].Key, large[0].Value = nil, make([]byte, 3<<20)
+		large[0].Key, large[0].Value, large[0].Timestamp = nil, make([]byte, 3<<20), time.UnixMilli(-1)
 		f.source.send(large, kgo.ProducerBatchMaxBytes(4<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
 		f.start("config.properties.exclude", "max.message.bytes")
 		f.compare()

@@ -157,3 +157,24 @@ func TestCircles(t *testing.T) {
 	}
 	w.Shutdown()
 }
+
+// TestFileOnTwoNodes copies exactly once, and continues when the first node dies.
+func TestFileOnTwoNodes(t *testing.T) {
+	tier.Proof(t)
+	f := new(node).newFlow(t, startBroker(t).Addr(), kafkatest.Shared(t).Addr(), 2)
+	var nodes [2]*harness.Worker
+	for i := range nodes {
+		file, url := writeFile(t, 1, "clusters", f.name+",b", f.name+".bootstrap.servers", f.source.addr,
+			"b.bootstrap.servers", f.target.addr, f.name+"->b.enabled", "true", "emit.heartbeats.enabled", "false",
+			f.name+".consumer.isolation.level", "read_committed", "b.exactly.once.source.support", "enabled",
+			"dedicated.mode.enable.internal.rest", "true", "tasks.max", "2")
+		nodes[i] = runFile(t, file, url)
+	}
+	stop := f.source.load(2)
+	f.target.waitEnd(1000)
+	nodes[1].WaitState(mirroring.Source, "RUNNING RUNNING RUNNING")
+	nodes[0].Kill()
+	stop()
+	f.extend()
+	f.checkGroups(f.placeGroups(500, f.source.end()-5)...)
+}
