@@ -40,7 +40,8 @@ func TestEncode(t *testing.T) {
 			t.Fatalf("%v: %x, %v", codec, b, err)
 		}
 		got := b.consume().Records
-		if len(got) != 2 || got[0].Timestamp.UnixMilli() != 1234 || got[1].Timestamp.UnixMilli() != -1 || got[1].Offset != 1 ||
+		if len(got) != 2 || got[0].Timestamp.UnixMilli() != 1234 || got[1].Timestamp.UnixMilli() != -1 ||
+			got[1].Offset != 1 ||
 			got[1].Key != nil || string(got[1].Value) != value || got[1].ProducerID != 5 || got[1].ProducerEpoch != 6 {
 			t.Errorf("%v: %+v", codec, got)
 		}

@@ -30,6 +30,14 @@ func (s side) delete() {
 	harness.Eventually(s.t, func() string { return unless(s.end() <= 0, "the broker still has %s", s.topic) })
 }
 
+func (s side) waitTail(want []string) {
+	s.t.Helper()
+	harness.Eventually(s.t, func() string {
+		got := texts(s.records())
+		return unless(slices.Equal(got[max(0, len(got)-len(want)):], want), "%s ends with other records", s.topic)
+	})
+}
+
 // copyFirst copies 100 records, and returns them.
 func (f *flow) copyFirst() []string {
 	f.t.Helper()
@@ -197,15 +205,16 @@ func TestTruncation(t *testing.T) {
 	type subject struct {
 		*flow
 		stopped bool
+		busy    bool // records are in flight when the target returns
 		segment string
 		size    int64
 		before  []string
 	}
 	var subjects []subject
 	for _, settings := range paths {
-		for i := range 4 {
+		for _, i := range []int{0, 1, 2, 3, 5} {
 			ends := []string{broker.Addr(), n.kafka}
-			s := subject{flow: n.newFlow(t, ends[i%2], ends[1-i%2], 1, settings...), stopped: i >= 2}
+			s := subject{flow: n.newFlow(t, ends[i%2], ends[1-i%2], 1, settings...), stopped: i/2 == 1, busy: i == 5}
 			s.copyFirst()
 			s.segment = broker.FirstSegment([]string{s.source.topic, s.target.topic}[i%2], 0)
 			info, err := os.Stat(s.segment)
@@ -220,7 +229,9 @@ func TestTruncation(t *testing.T) {
 	}
 	must(t, broker.Kill())
 	for _, s := range subjects {
-		must(t, os.Truncate(s.segment, s.size))
+		if must(t, os.Truncate(s.segment, s.size)); s.busy {
+			s.source.produce(80)
+		}
 	}
 	subjects[0].waitWhy("partitions waits", "at the source cluster")
 	must(t, broker.Restart(t.Context()))
@@ -231,13 +242,17 @@ func TestTruncation(t *testing.T) {
 		s.troupe(0, "", "resume", "--no-wait")
 	}
 	for _, s := range subjects {
-		if s.source.addr == broker.Addr() {
+		switch {
+		case s.source.addr == broker.Addr():
 			s.waitFindings("log_truncated 100-149")
-			s.before = append(s.before, texts(s.source.records())[100:]...)
-		} else {
+			s.target.waitRecords(append(s.before, texts(s.source.records())[100:]...))
+		case s.busy: // the new records may also precede the lost ones
+			s.waitWhy("target_truncated", "The offsets 100 to ")
+			s.target.waitTail(texts(s.source.records())[100:])
+		default:
 			s.waitFindings("target_truncated 100-149")
+			s.target.waitRecords(s.before)
 		}
-		s.target.waitRecords(s.before)
 		s.startCheckpoints()
 		s.checkGroups(s.placeGroups(120)...)
 	}

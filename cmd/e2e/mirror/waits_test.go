@@ -185,7 +185,8 @@ func TestLeaderChanges(t *testing.T) {
 			}
 			for f := range stops {
 				f.target.waitEnd(300)
-				f.placeGroups(100) // Kafka creates its offsets topic only while it has three brokers
+				f.startCheckpoints()
+				f.target.waitCommitted(f.group(f.placeGroups(0)[0]), 0) // creating their topics takes three brokers
 			}
 			must(t, kafka.Broker(2).Kill())
 			must(t, kafka.AwaitFailover(t.Context(), 2))
@@ -195,7 +196,6 @@ func TestLeaderChanges(t *testing.T) {
 			for f := range stops {
 				f.source.produce(10)
 				f.compare()
-				f.startCheckpoints()
 				f.checkGroups(f.placeGroups(100, f.source.end()-5)...)
 				f.troupe(0, "exact", "mirror", "status")
 			}

@@ -18,8 +18,8 @@ const (
 	anchorKey     = "troupe_anchor"
 	partitionsKey = "troupe_partitions"
 
-	// anchorFormat has the anchor, the range of offsets that it belongs to, and the target topic's ID.
-	anchorFormat = "%d>%d %d..%d %s"
+	// anchorFormat has the anchor, the offset that it belongs to, and the target topic's ID.
+	anchorFormat = "%d>%d %d %s"
 )
 
 // Position is the progress of the copy in one partition, as its source offset stores it.
@@ -52,16 +52,16 @@ func (s *Settings) Positions(offsets []connectors.PartitionOffset) map[connector
 	return out
 }
 
-// Offsets returns the function that creates the source offsets from first to last. The anchor and the epoch are bound
-// to that range, so they do not apply if a user edits the number alone.
-func (p Position) Offsets(first, last int64) func(offset int64) data.SourceOffset {
-	members := []any{topicIDKey, data.OfString(idText(p.IDs.Source)), epochKey, data.OfInt32(p.Epoch), anchorKey,
-		data.OfString(fmt.Sprintf(anchorFormat, p.Anchor.Up, p.Anchor.Down, first, last, idText(p.IDs.Target)))}
+// Offset returns the source offset of a record. The anchor and the epoch are bound to its number, so they do not apply
+// if a user edits the number alone.
+func (p Position) Offset(last int64) *data.MapValue {
+	anchor := fmt.Sprintf(anchorFormat, p.Anchor.Up, p.Anchor.Down, last, idText(p.IDs.Target))
+	members := []any{offsetKey, data.OfInt64(last), topicIDKey, data.OfString(idText(p.IDs.Source)),
+		epochKey, data.OfInt32(p.Epoch), anchorKey, data.OfString(anchor)}
 	if p.Partitions > 0 {
 		members = append(members, partitionsKey, data.OfInt32(p.Partitions))
 	}
-	shared := data.NewStringMap(members...)
-	return func(offset int64) data.SourceOffset { return data.LongOffset(offsetKey, offset).With(shared) }
+	return data.NewStringMap(members...)
 }
 
 // ParsePosition reads a source offset, and reports whether it holds a position.
@@ -70,10 +70,10 @@ func ParsePosition(offset *data.MapValue) (Position, bool) {
 	partitions, _ := integer(offset, partitionsKey)
 	p := Position{Next: last + 1, Epoch: -1, Partitions: int32(partitions)}
 	p.IDs.Source = parseID(text(offset, topicIDKey))
-	var from, to int64
+	var boundTo int64
 	var target string
-	_, err := fmt.Sscanf(text(offset, anchorKey), anchorFormat, &p.Anchor.Up, &p.Anchor.Down, &from, &to, &target)
-	if epoch, hasEpoch := integer(offset, epochKey); err == nil && hasEpoch && from <= last && last <= to {
+	_, err := fmt.Sscanf(text(offset, anchorKey), anchorFormat, &p.Anchor.Up, &p.Anchor.Down, &boundTo, &target)
+	if epoch, hasEpoch := integer(offset, epochKey); err == nil && hasEpoch && boundTo == last {
 		p.Anchored, p.Epoch, p.IDs.Target = true, int32(epoch), parseID(target)
 	}
 	return p, ok && (last >= 0 || p.Anchored)

@@ -90,10 +90,12 @@ func TestClientProperties(t *testing.T) {
 func TestPositions(t *testing.T) {
 	p := Position{Epoch: 3, Anchor: offsetmap.Pair{Down: 9}, Anchored: true,
 		IDs: offsetmap.IDs{Source: [16]byte{1}, Target: [16]byte{255}}}
-	if got, ok := ParsePosition(p.Offsets(-1, -1)(-1).Map()); !ok || got != p {
+	if got, ok := ParsePosition(p.Offset(-1)); !ok || got != p {
 		t.Errorf("the position before the first record becomes %+v", got)
 	}
-	if got, ok := ParsePosition(p.Offsets(10, 20)(21).Map()); !ok || got.Next != 22 || got.Anchored || got.Epoch != -1 {
+	edited := data.CopyMap(p.Offset(22), 0)
+	edited.PutString(offsetKey, data.OfInt64(21))
+	if got, ok := ParsePosition(edited.Build()); !ok || got.Next != 22 || got.Anchored || got.Epoch != -1 {
 		t.Errorf("an edited offset becomes %+v", got)
 	}
 	if _, ok := ParsePosition(data.LongOffset(offsetKey, -1).Map()); ok {

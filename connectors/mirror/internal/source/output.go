@@ -25,8 +25,7 @@ type output struct {
 // addPosition adds an entry without a record if the partition's position or anchor has changed.
 func (o *output) addPosition(p *partition) {
 	if p.position.Anchor = p.progress.get().anchor; p.position != p.sent {
-		last := p.position.Next - 1
-		o.records = append(o.records, data.NewOffsetRecord(p.key, p.position.Offsets(last, last)(last)))
+		o.records = append(o.records, data.NewOffsetRecord(p.key, data.MapOffset(p.position.Offset(p.position.Next-1))))
 		p.sent = p.position
 	}
 }
@@ -61,23 +60,23 @@ func (o *output) addChunk(c *chunk) error {
 		}
 	}
 	if s.next = p.position.Next; s.next > first {
-		o.ship(s, first)
+		o.ship(s)
 	}
 	return nil
 }
 
 // ship sets the source offsets of a shipment's entries. The last one also passes markers and aborted records, which
 // would otherwise look like a gap once retention has removed them.
-func (o *output) ship(s *shipment, first int64) {
+func (o *output) ship(s *shipment) {
 	p := s.partition
 	p.position.Anchor = p.progress.get().anchor
-	offset, last := p.position.Offsets(first, s.next-1), first-1
+	offsets, last := data.NewLazyOffsets(p.position.Offset), int64(-1) // the method value copies the position
 	for _, x := range s.spans {
 		last = x.up + x.count - 1
-		o.records[x.entry].SourceOffset = offset(last)
+		o.records[x.entry].SourceOffset = offsets.At(last)
 	}
 	if last < s.next-1 {
-		o.records = append(o.records, data.NewOffsetRecord(p.key, offset(s.next-1)))
+		o.records = append(o.records, data.NewOffsetRecord(p.key, offsets.At(s.next-1)))
 	}
 	p.sent, o.shipments = p.position, append(o.shipments, s)
 	p.progress.ship(s)
