@@ -13,6 +13,7 @@ import (
 	"github.com/troupeio/troupe/internal/contract"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
 	"github.com/troupeio/troupe/internal/testrig/golden"
+	"github.com/troupeio/troupe/internal/testrig/mongogolden"
 	"github.com/troupeio/troupe/internal/testrig/mongotest"
 )
 
@@ -48,7 +49,7 @@ func TestRecordedSettings(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, s := range golden.MongoDB[setting](t, name+"-settings.jsonl") {
+		for _, s := range mongogolden.Read[setting](t, name+"-settings.jsonl") {
 			switch k := def.Key(s.Name); {
 			case v.Given(s.Name),
 				slices.ContainsFunc(exempt, func(part string) bool { return strings.Contains(s.Name, part) }):

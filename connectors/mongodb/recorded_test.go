@@ -11,7 +11,7 @@ import (
 	"github.com/troupeio/troupe/codec/json"
 	"github.com/troupeio/troupe/connectors/internal/document"
 	"github.com/troupeio/troupe/internal/testrig/cdctest"
-	"github.com/troupeio/troupe/internal/testrig/golden"
+	"github.com/troupeio/troupe/internal/testrig/mongogolden"
 	"github.com/troupeio/troupe/internal/testrig/mongotest"
 )
 
@@ -21,14 +21,14 @@ var varying = regexp.MustCompile(`82[0-9A-F]{30,}|"(ts_.s|ord|wallTime)":\d+|wal
 
 func TestRecordedSources(t *testing.T) {
 	for _, class := range []string{source, debezium} {
-		for _, run := range golden.MongoDB[golden.MongoRun](t, shortNames[class]+".jsonl") {
+		for _, run := range mongogolden.Read[mongogolden.Run](t, shortNames[class]+".jsonl") {
 			t.Run(shortNames[class], func(t *testing.T) { replay(t, class, run) })
 		}
 	}
 }
 
-func replay(t *testing.T, class string, run golden.MongoRun) {
-	cases := golden.MongoDB[struct{ Before, Changes []string }](t, "cases.json")[0]
+func replay(t *testing.T, class string, run mongogolden.Run) {
+	cases := mongogolden.Read[struct{ Before, Changes []string }](t, "cases.json")[0]
 	db := mongotest.Shared(t)
 	execute := func(commands []string) {
 		for _, text := range commands {
@@ -50,7 +50,7 @@ func replay(t *testing.T, class string, run golden.MongoRun) {
 	db.Must(c, err)
 	for i, r := range k.Take(len(run.Records)) {
 		recorded := run.Records[i]
-		got, want := golden.MongoRecordOf(t, c, &r).Text(), rename(recorded.Text())
+		got, want := mongogolden.RecordOf(t, c, &r).Text(), rename(recorded.Text())
 		if varying.ReplaceAllString(got, "*") != varying.ReplaceAllString(want, "*") {
 			t.Fatalf("record %d with %v:\n got %s\nwant %s", i, run.Config, got, want)
 		}

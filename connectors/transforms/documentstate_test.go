@@ -8,7 +8,7 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/codec/json"
-	"github.com/troupeio/troupe/internal/testrig/golden"
+	"github.com/troupeio/troupe/internal/testrig/mongogolden"
 )
 
 // correctedDocuments has a part of Troupe's result, by a part of an event that Debezium 3.4 rejects or falsifies.
@@ -36,8 +36,8 @@ func TestRecordedDocumentStates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, events := documentStateSpec(), golden.MongoDB[golden.MongoRecord](t, "unwrap-events.jsonl")
-	for _, run := range golden.MongoDB[golden.MongoRun](t, "unwrap.jsonl") {
+	s, events := documentStateSpec(), mongogolden.Read[mongogolden.Record](t, "unwrap-events.jsonl")
+	for _, run := range mongogolden.Read[mongogolden.Run](t, "unwrap.jsonl") {
 		transform, err := s.newTransformation(valueSide, configdef.Nullable(run.Config))
 		for i, event := range events {
 			r := data.Record{Topic: event.Topic}
@@ -48,11 +48,11 @@ func TestRecordedDocumentStates(t *testing.T) {
 			if err := errors.Join(err, keyErr, valueErr); err != nil {
 				t.Fatal(err)
 			}
-			var got *golden.MongoRecord
+			var got *mongogolden.Record
 			if keep, err := transform.Apply(&r); err != nil {
-				got = &golden.MongoRecord{Error: true}
+				got = &mongogolden.Record{Error: true}
 			} else if keep {
-				got = golden.MongoRecordOf(t, c, &r)
+				got = mongogolden.RecordOf(t, c, &r)
 			}
 			if want := run.Records[i].Text(); got.Text() != want && !isCorrected(string(event.Value), got.Text()) {
 				t.Errorf("%v, event %d:\n got %s\nwant %s", run.Config, i, got.Text(), want)

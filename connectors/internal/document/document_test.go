@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupeio/troupe/connectors/internal/document"
-	"github.com/troupeio/troupe/internal/testrig/golden"
+	"github.com/troupeio/troupe/internal/testrig/mongogolden"
 )
 
 type vector struct {
@@ -18,7 +18,7 @@ type vector struct {
 }
 
 func TestRecordedForms(t *testing.T) {
-	for _, v := range golden.MongoDB[vector](t, "json.jsonl") {
+	for _, v := range mongogolden.Read[vector](t, "json.jsonl") {
 		d, err := document.Parse(v.Text)
 		if (err != nil) != v.Error || !bytes.Equal(d, v.BSON) {
 			t.Errorf("%s: got %x, %v, want %x", v.Text, d, err, v.BSON)
@@ -48,7 +48,7 @@ func TestNestingIsLimited(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	for _, v := range golden.MongoDB[vector](f, "json.jsonl") {
+	for _, v := range mongogolden.Read[vector](f, "json.jsonl") {
 		f.Add(v.Text)
 		f.Add(string(v.BSON))
 	}

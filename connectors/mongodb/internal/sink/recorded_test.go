@@ -11,7 +11,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	connectjson "github.com/troupeio/troupe/codec/json"
 	"github.com/troupeio/troupe/connectors/internal/document"
-	"github.com/troupeio/troupe/internal/testrig/golden"
+	"github.com/troupeio/troupe/internal/testrig/mongogolden"
 )
 
 func valueOf(t *testing.T, raw []byte) (v data.Value) {
@@ -80,7 +80,7 @@ func TestRecordedWrites(t *testing.T) {
 	}
 	generated := regexp.MustCompile(`"[0-9a-f]{24}"|"\w{8}-\w{4}-4\w{3}-\w{4}-\w{12}"|TS": {"\$date": [^}]*`)
 	binary := regexp.MustCompile(`"base64": "[^"]{24}"`)
-	for _, run := range golden.MongoDB[run](t, "sink.jsonl") {
+	for _, run := range mongogolden.Read[run](t, "sink.jsonl") {
 		for i, r := range run.Records {
 			got := writesOf(run.Config, valueOf(t, r[0]), valueOf(t, r[1]))
 			want, random := correction(run.Config, string(r[1]), run.Results[i]), generated

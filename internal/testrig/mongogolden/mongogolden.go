@@ -1,4 +1,6 @@
-package golden
+// Package mongogolden reads the recordings of the Java connectors for MongoDB. It is apart from package golden,
+// which the tests of package codec import.
+package mongogolden
 
 import (
 	"bytes"
@@ -10,12 +12,13 @@ import (
 
 	"github.com/troupeio/troupe/codec"
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/internal/testrig/golden"
 )
 
-// MongoDB returns the JSON values of a file in testdata/golden-mongodb.
-func MongoDB[T any](t testing.TB, file string) (rows []T) {
+// Read returns the JSON values of a file in testdata/golden-mongodb.
+func Read[T any](t testing.TB, file string) (rows []T) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(ModuleRoot(), "testdata", "golden-mongodb", file))
+	text, err := os.ReadFile(filepath.Join(golden.ModuleRoot(), "testdata", "golden-mongodb", file))
 	for d := json.NewDecoder(bytes.NewReader(text)); err == nil && d.More(); {
 		var row T
 		err = d.Decode(&row)
@@ -27,8 +30,8 @@ func MongoDB[T any](t testing.TB, file string) (rows []T) {
 	return rows
 }
 
-// MongoRecord is a record of those files. Its key and value are JsonConverter's, with their schemas.
-type MongoRecord struct {
+// Record is a record of those files. Its key and value are JsonConverter's, with their schemas.
+type Record struct {
 	Topic             string
 	Key, Value        json.RawMessage
 	Headers           map[string]string
@@ -36,31 +39,31 @@ type MongoRecord struct {
 	Error             bool
 }
 
-// MongoRun is a configuration with its records. A record is nil if a transform has dropped it.
-type MongoRun struct {
+// Run is a configuration with its records. A record is nil if a transform has dropped it.
+type Run struct {
 	Config  map[string]string
-	Records []*MongoRecord
+	Records []*Record
 }
 
 // Text returns the record without its offset, in a form that can be compared.
-func (r *MongoRecord) Text() string {
+func (r *Record) Text() string {
 	if r == nil {
 		return "dropped"
 	}
 	var key, value any
 	_, _ = json.Unmarshal(r.Key, &key), json.Unmarshal(r.Value, &value) // a missing part stays nil
-	return Compact([]any{r.Error, r.Topic, key, value, r.Headers})
+	return golden.Compact([]any{r.Error, r.Topic, key, value, r.Headers})
 }
 
-// MongoRecordOf converts a record with a JsonConverter.
-func MongoRecordOf(t testing.TB, c codec.Converter, r *data.Record) *MongoRecord {
+// RecordOf converts a record with a JsonConverter.
+func RecordOf(t testing.TB, c codec.Converter, r *data.Record) *Record {
 	t.Helper()
 	key, keyErr := c.FromConnect("", r.KeySchema, r.Key, nil)
 	value, err := c.FromConnect("", r.ValueSchema, r.Value, nil)
 	if err := errors.Join(keyErr, err); err != nil {
 		t.Fatal(err)
 	}
-	out := &MongoRecord{Topic: r.Topic, Key: key, Value: value, Headers: map[string]string{}}
+	out := &Record{Topic: r.Topic, Key: key, Value: value, Headers: map[string]string{}}
 	for h := range r.Headers.All() {
 		out.Headers[h.Key] = h.Value.String()
 	}
