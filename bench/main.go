@@ -1,13 +1,14 @@
 // Command bench runs the same work side by side on one Apache Kafka broker:
 // Troupe, Apache Kafka Connect 4.1 and, as the ceiling, the bare franz-go
 // client. It counts at the destination, checks what arrived there, alternates
-// the arms, and writes medians, ratios and the rows that Troupe loses to
+// the arms, and writes the main figures and the rows that Troupe loses to
 // bench/results.md, with the raw figures in bench/results.json. Figures of rows
 // and arms that it did not run stay there.
 //
 //	go run ./bench                          everything; needs java, mvn and bin/troupe
 //	go run ./bench -quick                   100,000 lines once; does the right thing arrive?
-//	go run ./bench -rows headline           the rows at the top of the page and in the README
+//	go run ./bench -rows headline           the rows in the README
+//	go run ./bench -report                  prints all stored figures, with their targets and runs
 //	go run ./bench -rows source-smt -arms connect,troupe -reps 5
 //	go run ./bench -rows source-smt -baseline old/troupe
 //	                                        compares two builds; writes no results
@@ -113,7 +114,11 @@ func run() int {
 		"results page; its figures are in the .json file beside it")
 	flag.DurationVar(&s.timeout, "timeout", 5*time.Minute, "bound of one row of one arm, once; some rows have more: failover 40 minutes")
 	flag.StringVar(&s.broker, "broker", "", "host:port of a broker that runs; empty starts one")
+	report := flag.Bool("report", false, "print all stored figures, and measure nothing")
 	flag.Parse()
+	if *report {
+		return printReport(s.out)
+	}
 	if rowList == "list" {
 		for _, r := range rows {
 			fmt.Printf("%-14s %s\n", r.key, r.title)
@@ -133,6 +138,17 @@ func run() int {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		return 1
 	}
+	return 0
+}
+
+// printReport prints the figures behind a results page, and returns the exit code.
+func printReport(page string) int {
+	r, err := readResults(page)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "bench:", err)
+		return 1
+	}
+	fmt.Print(r.report())
 	return 0
 }
 

@@ -244,10 +244,16 @@ func (r *results) met(row string, m metric, t target) (met, known bool) {
 	}
 }
 
+// hasFailed reports whether a repetition of a row failed in Troupe.
+func (r *results) hasFailed(row string) bool {
+	f := r.figures[row+"/"+armTroupe]
+	return f != nil && slices.ContainsFunc(f.Reps, func(x metrics) bool { return x == nil })
+}
+
 // verdict names each target that is missed, and a loss to Kafka Connect even
 // where the target allows it.
 func (r *results) verdict(row string, m metric) string {
-	if f := r.figures[row+"/"+armTroupe]; f != nil && slices.ContainsFunc(f.Reps, func(x metrics) bool { return x == nil }) {
+	if r.hasFailed(row) {
 		return "**FAILED**"
 	}
 	var missed []string
@@ -437,11 +443,13 @@ func commitOf(program string) string {
 // say more about them.
 const quietPercent = 10
 
+const notQuiet = "**not quiet, compare with care**"
+
 func busyNote(most float64) string {
 	if most <= quietPercent {
 		return ""
 	}
-	return ": **not quiet, compare with care**"
+	return ": " + notQuiet
 }
 
 // commandLine is how to run this again; go run's path of the program is no one's.

@@ -44,6 +44,11 @@ func TestResultsAreMerged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	stored, err := readResults(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	report := stored.report()
 	for _, want := range []string{
 		"| REST ready after, s | 7 | 0.05 | 140 × | ≤ 0.50 s | Kafka Connect 1, Troupe 2 |", // two runs, one machine
 		"(`source-string`) | 200 | 3000 | 6 / 0.50 | 2000 / 100 |",                          // other work: no ratio
@@ -54,8 +59,8 @@ func TestResultsAreMerged(t *testing.T) {
 		"These figures are from different runs",
 		"| 1 | 2026-12-01 |", "| 2 | 2026-12-02 |", "| 3 | 2026-12-03 |",
 	} {
-		if !strings.Contains(string(page), want) {
-			t.Errorf("no %q in\n%s", want, page)
+		if !strings.Contains(report, want) {
+			t.Errorf("no %q in\n%s", want, report)
 		}
 	}
 	data, err := os.ReadFile(dataFile(path))
@@ -128,6 +133,36 @@ func TestSubjectsHaveEveryRow(t *testing.T) {
 
 func hasMetric(key, name string) bool {
 	return slices.ContainsFunc(rowOf(key).metrics, func(m metric) bool { return m.name == name })
+}
+
+func TestExcerptsNameMetrics(t *testing.T) {
+	for _, e := range excerpts {
+		for _, l := range e.lines {
+			if len(strings.Fields(l.metrics)) != len(e.columns) {
+				t.Errorf("%s: %q does not match the columns %q", l.row, l.metrics, e.columns)
+			}
+			for _, name := range strings.Fields(strings.ReplaceAll(l.metrics, "/", " ")) {
+				if !hasMetric(l.row, name) {
+					t.Errorf("%s has no metric %s", l.row, name)
+				}
+			}
+		}
+	}
+}
+
+func TestPageShowsBadResults(t *testing.T) {
+	r := newResults(settings{})
+	r.run.Others = busyNote(50)
+	r.add("latency", armConnect, metrics{"p50": 5, "p99": 7})
+	r.add("latency", armTroupe, metrics{"p50": 2, "p99": 9})
+	r.add("start", armTroupe, metrics{"ready": 1})
+	r.failed("start", armTroupe, errors.New("timeout"))
+	page := r.page("results.json")
+	for _, want := range []string{"| 5 / 2 | `latency` 1† |", "| p99 latency, ms | 7 / 9 |", "| failed | `start` 2† |"} {
+		if !strings.Contains(page, want) {
+			t.Errorf("no %q in\n%s", want, page)
+		}
+	}
 }
 
 func TestComparison(t *testing.T) {

@@ -2,7 +2,7 @@ package main
 
 import "slices"
 
-// subject is a section of the results page, with one table.
+// subject is a section of the report, with one table.
 type subject struct {
 	title string
 	intro string
@@ -13,7 +13,7 @@ type subject struct {
 	omit []string
 }
 
-// subjects are in the order of the page. Each row belongs to one of them.
+// subjects are in the order of the report. Each row belongs to one of them.
 var subjects = []subject{
 	{title: "Start and latency", rows: []string{"start", "first-record", "latency"}, omit: []string{"created"}},
 	{title: "Idle memory", rows: []string{"idle"}},
@@ -45,7 +45,7 @@ var subjects = []subject{
 	{title: "Transforms and converters", rows: []string{"classes"}},
 }
 
-// headline is the figures at the top of the page, from which the README quotes.
+// headline is the figures at the top of the report, from which the README quotes.
 var headline = []struct{ row, metric, title string }{
 	{"start", "ready", "Start of a worker"},
 	{"idle", "resident", "Resident memory of an idle worker"},
