@@ -285,11 +285,24 @@ var (
 	fence = regexp.MustCompile("(?s)```.*?```|`[^`\n]*`")
 )
 
-// made are files that commands write and that need not be there.
-var made = map[string]string{"bench/results.md": "make bench"}
+// TestDocsLength limits the pages that a newcomer reads in full. It counts words as wc -w does.
+func TestDocsLength(t *testing.T) {
+	for page, limit := range map[string]int{"README.md": 900, "CHANGELOG.md": 1500, "bench/results.md": 2500} {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if words := len(strings.Fields(string(text))); words > limit {
+			t.Errorf("%s has %d words, want at most %d; move details to the manual", page, words, limit)
+		}
+	}
+}
+
+// pageList links to every page of the manual.
+const pageList = "docs/README.md"
 
 // TestDocsLinks follows every relative link of every page, to its heading if it
-// names one, and looks for pages that the README leads nobody to.
+// names one, and looks for pages that pageList omits.
 func TestDocsLinks(t *testing.T) {
 	var pages []string
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
@@ -307,7 +320,7 @@ func TestDocsLinks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fromReadme := make(map[string]bool)
+	listed := map[string]bool{pageList: true}
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
 		if err != nil {
@@ -322,11 +335,8 @@ func TestDocsLinks(t *testing.T) {
 			if path != "" {
 				target = filepath.ToSlash(filepath.Join(filepath.Dir(page), path))
 			}
-			if page == "README.md" {
-				fromReadme[target] = true
-			}
-			if made[target] != "" {
-				continue
+			if page == pageList {
+				listed[target] = true
 			}
 			body, err := os.ReadFile(target)
 			if st, serr := os.Stat(target); serr == nil && st.IsDir() && heading == "" {
@@ -342,8 +352,8 @@ func TestDocsLinks(t *testing.T) {
 		}
 	}
 	for _, page := range pages {
-		if strings.HasPrefix(page, "docs/") && !fromReadme[page] {
-			t.Errorf("README.md does not link to %s", page)
+		if strings.HasPrefix(page, "docs/") && !listed[page] {
+			t.Errorf("%s does not link to %s", pageList, page)
 		}
 	}
 }
