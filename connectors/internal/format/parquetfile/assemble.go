@@ -40,8 +40,27 @@ func (a *assembler) value(n *node, rep uint8) {
 		a.union(n, rep)
 	case schema.Array, schema.Map:
 		a.collection(n, rep)
+	case schema.Null:
+		a.out = append(a.out, n.constant...)
+		if n.leaf != nil {
+			a.skip(n, rep)
+		}
 	default:
 		a.primitive(n, rep)
+	}
+}
+
+// skip consumes the entries that one value of a struct has in a column whose values are not needed.
+func (a *assembler) skip(n *node, rep uint8) {
+	c := &a.chunks[n.first]
+	if a.expect(c, rep, max(n.def, c.entryDef)) {
+		a.fail(c.advance())
+	}
+	for entries := 1; a.err == nil && c.entryRep > n.rep; entries++ {
+		if entries >= maxRowValues {
+			a.fail(invalid("a row has more than %d values", maxRowValues))
+		}
+		a.fail(c.advance())
 	}
 }
 
@@ -61,7 +80,7 @@ func (a *assembler) primitive(n *node, rep uint8) {
 	case schema.Long:
 		a.out = binary.AppendVarint(a.out, int64(binary.LittleEndian.Uint64(v)))
 	case schema.String, schema.Bytes:
-		a.out = append(binary.AppendVarint(a.out, int64(len(v))), v...)
+		a.out = appendBytes(a.out, v)
 	case schema.Enum:
 		i, ok := c.symbolIndexes[string(v)]
 		if !ok {
@@ -69,7 +88,11 @@ func (a *assembler) primitive(n *node, rep uint8) {
 		}
 		a.out = binary.AppendVarint(a.out, int64(i))
 	default:
-		a.out = append(a.out, v...)
+		if n.convert == nil {
+			a.out = append(a.out, v...)
+		} else if a.out, ok = n.convert(a.out, v); !ok {
+			a.fail(invalid("the column %q has a value that the table's type cannot hold", c.path))
+		}
 	}
 	a.checkSize()
 	a.fail(c.advance())

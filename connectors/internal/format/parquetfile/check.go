@@ -77,7 +77,7 @@ func (c *checker) value(n *node) {
 	default:
 		c.values++
 		size := int64(n.leaf.width)
-		if size == 0 {
+		if size == 0 || n.kind == schema.Bytes {
 			size = c.long()
 		}
 		if v := c.take(size); n.leaf.decimal != nil && c.err == nil {

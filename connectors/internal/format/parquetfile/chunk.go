@@ -34,9 +34,11 @@ type chunk struct {
 	page             []byte
 	left             int // the page's entries after the current one
 	reps, defs, keys runs
-	indexed          bool   // the page has dictionary indexes in keys, and no plain values
-	values           []byte // the page's unread plain values
-	bit              uint   // the position in values, for booleans
+	indexed          bool    // the page has dictionary indexes in keys, and no plain values
+	values           []byte  // the page's unread plain values
+	bit              uint    // the position in values, for booleans
+	decode           decoder // nil for plain values and dictionary indexes
+	levelData        []byte  // of a version 2 page
 
 	// The current entry.
 	done               bool
@@ -86,6 +88,8 @@ func (c *chunk) value() ([]byte, bool) {
 		}
 		v, _ := splitPlain(c.dictionary[start:], c.width)
 		return v, true
+	case c.decode != nil:
+		return c.decode()
 	case c.physical == pq.Boolean:
 		if c.bit/8 >= uint(len(c.values)) {
 			return nil, false
@@ -137,21 +141,23 @@ func (c *chunk) readPage() error {
 	c.offset += size
 	switch {
 	case header.Type == pq.DictionaryPage && header.DictionaryPageHeader.Valid:
-		if err := c.decompress(&c.dictionary, b, header.UncompressedPageSize); err != nil {
+		if err := c.decompress(&c.dictionary, c.codec, b, header.UncompressedPageSize); err != nil {
 			return err
 		}
 		return c.beginDictionary(&header.DictionaryPageHeader.V)
 	case header.Type == pq.DataPage && header.DataPageHeader.Valid:
-		if err := c.decompress(&c.page, b, header.UncompressedPageSize); err != nil {
+		if err := c.decompress(&c.page, c.codec, b, header.UncompressedPageSize); err != nil {
 			return err
 		}
 		return c.beginPage(&header.DataPageHeader.V)
+	case header.Type == pq.DataPageV2 && header.DataPageHeaderV2.Valid:
+		return c.beginPageV2(&header.DataPageHeaderV2.V, b, header.UncompressedPageSize)
 	}
 	return invalid("pages of the type %s are not supported", header.Type)
 }
 
 // decompress replaces the contents of a buffer, within the memory limit of the file.
-func (c *chunk) decompress(buffer *[]byte, compressed []byte, size int32) (err error) {
+func (c *chunk) decompress(buffer *[]byte, codec pq.CompressionCodec, compressed []byte, size int32) (err error) {
 	s := c.source
 	s.pageMemory -= int64(cap(*buffer))
 	if cap(*buffer) > 4*max(int(size), pageBytes) {
@@ -160,7 +166,7 @@ func (c *chunk) decompress(buffer *[]byte, compressed []byte, size int32) (err e
 	if s.pageMemory+int64(size) > maxPageMemory {
 		return invalid("its pages need more than %d MiB of memory", maxPageMemory>>20)
 	}
-	*buffer, err = s.decompressor.decompress(c.codec, *buffer, compressed, int(size))
+	*buffer, err = s.decompressor.decompress(codec, *buffer, compressed, int(size))
 	s.pageMemory += int64(cap(*buffer))
 	return err
 }
@@ -185,25 +191,53 @@ func (c *chunk) beginDictionary(header *pq.DictionaryPageHeader) error {
 }
 
 func (c *chunk) beginPage(header *pq.DataPageHeader) (err error) {
-	if header.NumValues < 0 || int64(header.NumValues) > c.unread {
-		return invalid("a page has more values than its column")
-	}
-	c.values, c.bit = c.page, 0
+	c.values = c.page
 	if c.reps, err = c.levels(c.rep, header.RepetitionLevelEncoding); err != nil {
 		return err
 	}
 	if c.defs, err = c.levels(c.def, header.DefinitionLevelEncoding); err != nil {
 		return err
 	}
-	c.indexed, c.keys = header.Encoding == plainDictionary || header.Encoding == pq.RLEDictionary, runs{}
+	return c.beginValues(header.Encoding, header.NumValues)
+}
+
+// beginPageV2 starts a version 2 page, whose levels precede the compressed part.
+func (c *chunk) beginPageV2(header *pq.DataPageHeaderV2, body []byte, size int32) error {
+	reps, defs := header.RepetitionLevelsByteLength, header.DefinitionLevelsByteLength
+	if reps < 0 || defs < 0 || defs > min(size, int32(len(body)))-reps {
+		return invalid("a page ends within its levels")
+	}
+	levels, codec := reps+defs, c.codec
+	if header.IsCompressed.Valid && !header.IsCompressed.V || int(levels) == len(body) {
+		codec = pq.Uncompressed
+	}
+	if err := c.decompress(&c.levelData, pq.Uncompressed, body[:levels], levels); err != nil {
+		return err
+	}
+	if err := c.decompress(&c.page, codec, body[levels:], size-levels); err != nil {
+		return err
+	}
+	c.reps = runs{width: uint(bits.Len8(c.rep)), data: c.levelData[:reps]}
+	c.defs = runs{width: uint(bits.Len8(c.def)), data: c.levelData[reps:]}
+	c.values = c.page
+	return c.beginValues(header.Encoding, header.NumValues)
+}
+
+func (c *chunk) beginValues(encoding pq.Encoding, entries int32) error {
+	if entries < 0 || int64(entries) > c.unread {
+		return invalid("a page has more values than its column")
+	}
+	c.indexed, c.keys, c.decode, c.bit = encoding == plainDictionary || encoding == pq.RLEDictionary, runs{}, nil, 0
 	switch {
-	case !c.indexed && header.Encoding != pq.Plain:
-		return invalid("the encoding %s is not supported", header.Encoding)
+	case !c.indexed && encoding != pq.Plain:
+		if c.decode = newDecoder(c.leaf, encoding, c.values); c.decode == nil {
+			return invalid("the encoding %s is not supported", encoding)
+		}
 	case c.indexed && len(c.values) > 0 && c.values[0] <= 32:
 		c.keys = runs{width: uint(c.values[0]), data: c.values[1:]}
 	}
-	c.left = int(header.NumValues)
-	c.unread -= int64(header.NumValues)
+	c.left = int(entries)
+	c.unread -= int64(entries)
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 	pq "github.com/parquet-go/parquet-go/format"
+	"github.com/pierrec/lz4/v4"
 )
 
 // Codec is the compression of pages. Its values are the format's.
@@ -68,6 +69,9 @@ func (c *compressor) compress(page []byte) (_ []byte, err error) {
 // maxSnappyRatio is above the best ratio of the Snappy format, which is 64 bytes for 3.
 const maxSnappyRatio = 22
 
+// maxLZ4Ratio is the best ratio of the LZ4 block format.
+const maxLZ4Ratio = 255
+
 // decompressor decompresses pages. It allocates by the data, never by a size that a header merely claims.
 type decompressor struct {
 	gzip gzip.Reader
@@ -85,6 +89,14 @@ func (d *decompressor) decompress(codec pq.CompressionCodec, dst, page []byte, s
 			return nil, invalid("a page's Snappy data is corrupt")
 		}
 		out, err = s2.Decode(dst[:cap(dst)], page)
+	case pq.Lz4Raw:
+		if size/maxLZ4Ratio > len(page) {
+			return nil, invalid("a page's LZ4 data is corrupt")
+		}
+		out = slices.Grow(dst[:0], size)[:size]
+		var n int
+		n, err = lz4.UncompressBlock(page, out)
+		out = out[:n]
 	case pq.Gzip:
 		stream, err = &d.gzip, d.gzip.Reset(bytes.NewReader(page))
 	case pq.Zstd:

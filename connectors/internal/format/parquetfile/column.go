@@ -36,7 +36,7 @@ func (c *column) reset(l *leaf) {
 	c.clearPage()
 	c.pages, c.entries, c.uncompressed = c.pages[:0], 0, 0
 	c.dictionary.reset(l.physical != pq.Boolean)
-	c.stats = statistics{min: c.stats.min[:0], max: c.stats.max[:0]}
+	c.stats = statistics{min: c.stats.min[:0], max: c.stats.max[:0], unbounded: l.unordered}
 }
 
 func (c *column) clearPage() {
@@ -112,6 +112,9 @@ func (p *pageStore) finishPage(c *column) error {
 	c.pages = append(c.pages, page)
 	c.entries += int64(entries)
 	c.stats.nulls += nulls
+	if c.measured && c.stats.unbounded {
+		c.stats.nans += countNaNs(c.leaf, c.values)
+	}
 	c.clearPage()
 	return err
 }

@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"math/big"
+	"slices"
+
+	pq "github.com/parquet-go/parquet-go/format"
 )
 
 // maxCheckedPrecision bounds the cost of a plan. No reader has a numeric type with that many digits.
@@ -57,4 +60,25 @@ func compareDecimals(a, b []byte) int {
 		return cmp.Compare(len(b), len(a))
 	}
 	return cmp.Compare(len(a), len(b))
+}
+
+// appendFixedDecimal appends a value as a plain value of a column whose width it does not exceed.
+func appendFixedDecimal(dst, v []byte, l *leaf) []byte {
+	for range l.width - len(v) {
+		dst = append(dst, byte(int8(v[0])>>7))
+	}
+	dst = append(dst, v...)
+	if l.physical != pq.FixedLenByteArray {
+		slices.Reverse(dst[len(dst)-l.width:])
+	}
+	return dst
+}
+
+// unscaled returns a plain value as the shortest big-endian number. It may use the capacity of scratch.
+func unscaled(scratch, v []byte, physical pq.Type) []byte {
+	if physical == pq.Int32 || physical == pq.Int64 {
+		v = append(scratch[:0], v...)
+		slices.Reverse(v)
+	}
+	return trimDecimal(v)
 }

@@ -1,5 +1,6 @@
 // Package parquetfile writes rows of Avro data as Parquet files, and reads such files back as Avro data. The columns
 // are the ones that parquet-java's Avro module derives from the schema, and the footer holds the Avro schema.
+// For Iceberg tables, [CompileFields] and [OpenFields] use field ids and Iceberg's types instead.
 //
 // The file structures, their Thrift form and the run-length encoder come from parquet-go. The package does not use
 // parquet-go's row API: it moves Avro data straight to and from pages, within a fixed amount of memory, and the
@@ -47,7 +48,7 @@ type Plan struct {
 	root     *node
 	leaves   []*leaf
 	elements []pq.SchemaElement // the Parquet schema, depth first
-	avro     string             // the text of the Avro schema
+	avro     string             // the text of the Avro schema; empty for Iceberg fields
 
 	decimalsEnd      int  // follows the last decimal column
 	hasOptionalItems bool // in two-level lists
@@ -67,6 +68,10 @@ type node struct {
 	children   []*node // fields, branches, an array's item, or a map's key and value
 	leaf       *leaf
 	name       string // the path of Avro field names, for errors
+
+	// Only in the plans of [OpenFields]. There, a null node with a leaf skips its column.
+	convert  conversion // of a primitive
+	constant []byte     // the Avro data of a null node
 }
 
 // leaf describes one column.
@@ -78,6 +83,11 @@ type leaf struct {
 	text     bool // values are UTF-8
 	decimal  *decimal
 	symbols  []string // of an enum
+	position int      // among the file's columns
+
+	id        int  // Iceberg's field id
+	measured  bool // the column has [ColumnMetrics]
+	unordered bool // the column gets no bounds
 }
 
 // Compile maps a record schema to columns. It returns a data error if Parquet cannot hold the schema.
@@ -154,14 +164,21 @@ func (b *builder) refuse(at place, reason string) {
 	}
 }
 
-func (b *builder) value(s *schema.Schema, at place) *node {
-	n := &node{kind: s.Type, def: at.def, first: len(b.leaves), name: at.field}
+// withinLimits reports whether the schema can have a further element, and refuses it otherwise.
+func (b *builder) withinLimits(at place) bool {
 	switch {
-	case b.err != nil:
 	case len(at.parents) >= maxDepth:
 		b.refuse(at, "it is nested more than "+strconv.Itoa(maxDepth)+" levels deep")
 	case len(b.leaves) >= maxColumns:
 		b.refuse(at, "the schema has more than "+strconv.Itoa(maxColumns)+" columns")
+	}
+	return b.err == nil
+}
+
+func (b *builder) value(s *schema.Schema, at place) *node {
+	n := &node{kind: s.Type, def: at.def, first: len(b.leaves), name: at.field}
+	switch {
+	case !b.withinLimits(at):
 	case s.Type == schema.Null:
 		b.refuse(at, "its only possible value is null")
 	case s.Type == schema.Record:
@@ -271,7 +288,7 @@ func annotate(e *pq.SchemaElement, converted deprecated.ConvertedType, logical p
 }
 
 func (b *builder) primitive(s *schema.Schema, at place) *leaf {
-	l := &leaf{path: at.path(), physical: pq.ByteArray, def: at.def, rep: at.rep}
+	l := &leaf{path: at.path(), physical: pq.ByteArray, def: at.def, rep: at.rep, position: len(b.leaves)}
 	e := pq.SchemaElement{Name: at.element, RepetitionType: thrift.New(at.repetition)}
 	millis := pq.TimeUnit{Value: new(pq.MilliSeconds)}
 	switch s.Type {
@@ -307,15 +324,19 @@ func (b *builder) primitive(s *schema.Schema, at place) *leaf {
 		e.TypeLength.Set(int32(s.Size))
 	}
 	if precision, scale, ok := decimalType(s); ok {
-		l.decimal, b.decimalsEnd = newDecimal(precision), len(b.leaves)+1
-		annotate(&e, deprecated.Decimal, &pq.DecimalType{Precision: precision, Scale: scale})
-		e.Precision.Set(precision)
-		e.Scale.Set(scale)
+		b.annotateDecimal(l, &e, precision, scale)
 	}
 	e.Type.Set(l.physical)
 	b.elements = append(b.elements, e)
 	b.leaves = append(b.leaves, l)
 	return l
+}
+
+func (b *builder) annotateDecimal(l *leaf, e *pq.SchemaElement, precision, scale int32) {
+	l.decimal, b.decimalsEnd = newDecimal(precision), l.position+1
+	annotate(e, deprecated.Decimal, &pq.DecimalType{Precision: precision, Scale: scale})
+	e.Precision.Set(precision)
+	e.Scale.Set(scale)
 }
 
 // decimalType reports whether s is a valid Avro decimal. Avro treats an invalid one, such as a decimal with a negative

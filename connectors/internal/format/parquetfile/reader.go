@@ -17,8 +17,7 @@ const (
 	readBytes = 16 << 20
 )
 
-// Reader reads the files of this package and of parquet-java's Avro module: version 1 pages with plain or dictionary
-// values. After an error, open the file again and Skip the rows that were read.
+// Reader reads the rows of a file. After an error, open the file again and Skip the rows that were read.
 type Reader struct {
 	schema    *schema.Schema
 	plan      *Plan
@@ -31,7 +30,7 @@ type Reader struct {
 	left   int64         // the unread rows of the current row group
 }
 
-// Open reads the footer of a file.
+// Open reads the footer of a file that this package or parquet-java's Avro module has written.
 func Open(file io.ReaderAt, size int64) (*Reader, error) {
 	r := &Reader{source: source{file: file}}
 	meta, err := r.readFooter(size)
@@ -41,9 +40,14 @@ func Open(file io.ReaderAt, size int64) (*Reader, error) {
 	if err := r.matchSchema(meta); err != nil {
 		return nil, err
 	}
+	return r.start(meta, len(r.plan.leaves))
+}
+
+// start checks the row groups of a file with the given number of columns, and prepares the plan's columns.
+func (r *Reader) start(meta *pq.FileMetaData, columns int) (*Reader, error) {
 	for i := range meta.RowGroups {
 		group := &meta.RowGroups[i]
-		if group.NumRows < 0 || group.NumRows > meta.NumRows-r.rows || len(group.Columns) != len(r.plan.leaves) {
+		if group.NumRows < 0 || group.NumRows > meta.NumRows-r.rows || len(group.Columns) != columns {
 			return nil, invalid("row group %d does not match the file", i)
 		}
 		r.rows += group.NumRows
@@ -169,7 +173,7 @@ func (r *Reader) beginGroup() error {
 	from, to, total := r.dataEnd, int64(0), int64(0)
 	for i := range chunks {
 		c := &chunks[i]
-		if err := r.locate(c, &group.Columns[i].MetaData); err != nil {
+		if err := r.locate(c, &group.Columns[c.position].MetaData); err != nil {
 			return err
 		}
 		from, to, total = min(from, c.offset), max(to, c.end), total+c.end-c.offset
@@ -177,7 +181,7 @@ func (r *Reader) beginGroup() error {
 			return invalid("its columns overlap")
 		}
 	}
-	if to-from <= readBytes {
+	if to-from <= min(readBytes, 2*total) { // unless most of the range belongs to other columns
 		if _, err := r.source.read(&r.source.shared, from, to-from, 0); err != nil {
 			return err
 		}

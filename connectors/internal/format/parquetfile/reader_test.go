@@ -165,7 +165,7 @@ func TestInvalidFiles(t *testing.T) {
 		{changed(func(m *pq.FileMetaData) { m.NumRows, m.RowGroups[0].NumRows = 9, 9 }), "more rows than"},
 		{changed(func(m *pq.FileMetaData) { m.NumRows, m.RowGroups[0].NumRows = 11, 11 }), "does not match the other"},
 		{changed(func(m *pq.FileMetaData) { m.NumRows, m.RowGroups[0].NumRows = 0, 0 }), "more rows than"},
-		{column(func(m *pq.ColumnMetaData) { m.Codec = pq.Lz4Raw }), "LZ4_RAW is not supported"},
+		{column(func(m *pq.ColumnMetaData) { m.Codec = pq.Brotli }), "BROTLI is not supported"},
 		{column(func(m *pq.ColumnMetaData) { m.TotalCompressedSize = 1 << 40 }), "corrupt"},
 	} {
 		if _, err := readAll(c.file); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), c.want) {

@@ -43,6 +43,10 @@ func (s *shredder) values(nodes []*node, rep uint8) {
 			c.values = appendPrefixed(c.values, v)
 		case schema.Bytes:
 			v := s.take(s.long())
+			if n.leaf.width > 0 {
+				s.fixedDecimal(n, rep, trimDecimal(v))
+				continue
+			}
 			if n.leaf.decimal != nil {
 				if v = trimDecimal(v); len(v) == 0 {
 					s.checkDecimal(n, v)
@@ -59,6 +63,13 @@ func (s *shredder) values(nodes []*node, rep uint8) {
 			c := s.entry(n, rep)
 			c.values = append(c.values, s.take(int64(n.leaf.width))...)
 		}
+	}
+}
+
+func (s *shredder) fixedDecimal(n *node, rep uint8, v []byte) {
+	if s.checkDecimal(n, v); s.err == nil {
+		c := s.entry(n, rep)
+		c.values = appendFixedDecimal(c.values, v, n.leaf)
 	}
 }
 

@@ -20,6 +20,7 @@ type statistics struct {
 	seen      bool
 	unbounded bool // a value has no place in the order or in the footer, so the chunk gets no bounds
 	nulls     int64
+	nans      int64 // counted only in measured columns
 }
 
 // add widens the bounds to include some plain values.

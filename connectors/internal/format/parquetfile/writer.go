@@ -43,23 +43,32 @@ type container struct {
 }
 
 func (c container) Write(out io.Writer, rows format.Rows) error {
+	_, err := c.plan.Write(out, c.codec, rows)
+	return err
+}
+
+// Write writes one file, as a [Plan.Container] does, and returns its metrics.
+func (p *Plan) Write(out io.Writer, codec Codec, rows format.Rows) (Metrics, error) {
 	e := encoders.Get().(*encoder)
 	defer e.release()
 	e.out.Reset(out)
-	e.store.compressor.codec = c.codec
-	e.columns = slices.Grow(e.columns[:0], len(c.plan.leaves))[:len(c.plan.leaves)]
+	e.store.compressor.codec = codec
+	e.columns = slices.Grow(e.columns[:0], len(p.leaves))[:len(p.leaves)]
 
-	w := &writer{plan: c.plan, encoder: e}
+	w := &writer{plan: p, encoder: e}
+	if p.avro == "" {
+		w.totals = make([]total, len(p.leaves))
+	}
 	w.beginGroup()
 	w.emit([]byte(magic))
 	if err := rows(w.appendRows); err != nil {
-		return err
+		return Metrics{}, err
 	}
 	if w.rows > 0 {
 		w.finishGroup()
 	}
 	w.writeFooter()
-	return w.err
+	return w.metrics(), w.err
 }
 
 // writer writes one file.
@@ -68,6 +77,7 @@ type writer struct {
 	encoder *encoder
 	err     error
 
+	totals    []total // by column, for Iceberg fields
 	groups    []pq.RowGroup
 	offset    int64 // the size of the file so far
 	rows      int64 // in the open row group
@@ -172,6 +182,9 @@ func (w *writer) finishGroup() {
 	for i := range columns {
 		meta := &group.Columns[i].MetaData
 		w.writeChunk(&columns[i], meta)
+		if columns[i].measured {
+			w.totals[i].addChunk(&columns[i], meta.TotalCompressedSize)
+		}
 		group.TotalByteSize += meta.TotalUncompressedSize
 	}
 	group.TotalCompressedSize = w.offset - group.FileOffset
@@ -210,11 +223,13 @@ func (w *writer) writeChunk(c *column, meta *pq.ColumnMetaData) {
 func (w *writer) writeFooter() {
 	meta := pq.FileMetaData{
 		Version: 1, Schema: w.plan.elements, RowGroups: w.groups, CreatedBy: createdBy,
-		KeyValueMetadata: []pq.KeyValue{
-			{Key: schemaKey, Value: w.plan.avro}, {Key: "writer.model.name", Value: "avro"},
-		},
 		// Without column orders, readers ignore the bounds.
 		ColumnOrders: slices.Repeat([]pq.ColumnOrder{{Value: new(pq.TypeDefinedOrder)}}, len(w.plan.leaves)),
+	}
+	if w.plan.avro != "" {
+		meta.KeyValueMetadata = []pq.KeyValue{
+			{Key: schemaKey, Value: w.plan.avro}, {Key: "writer.model.name", Value: "avro"},
+		}
 	}
 	for i := range w.groups {
 		meta.NumRows += w.groups[i].NumRows
