@@ -45,8 +45,9 @@ if [ "$type" = needs ]; then
 	{
 		echo '<project><modelVersion>4.0.0</modelVersion><groupId>plugin</groupId><artifactId>plugin</artifactId><version>1</version><dependencies>'
 		for c in "${coordinates%:needs}" "${@:2}"; do
-			IFS=: read -r g a v <<<"$c"
-			echo "<dependency><groupId>$g</groupId><artifactId>$a</artifactId><version>$v</version></dependency>"
+			IFS=: read -r g a v classifier <<<"$c"
+			echo "<dependency><groupId>$g</groupId><artifactId>$a</artifactId><version>$v</version>"
+			echo "${classifier:+<classifier>$classifier</classifier>}</dependency>"
 		done
 		echo '</dependencies></project>'
 	} >"$tmp/pom.xml"

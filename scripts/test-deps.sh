@@ -16,10 +16,11 @@
 #   chromium     Debian's Chromium and a font
 #   nginx        Debian's nginx, as a proxy for the web UI
 #   iproute2     the command ip, for network namespaces
-#   python       the Python modules that cross-check the converters and read Avro and Parquet files
+#   python       the Python modules that cross-check the converters and read Avro, Parquet and Iceberg
 #   node         Node.js and npm, for the JavaScript clients of the schema registry
 #   clients      kcat and sqlite3, which the quick start uses
 #   mongodb      MongoDB from conda-forge
+#   iceberg      the jars of Apache Iceberg's REST catalog, reader and sink, with JDK 17 and Maven
 #   postgresql-18  PostgreSQL 18 from conda-forge, for the proofs
 #   elasticsearch  Elasticsearch from Maven Central, with JDK 17 and Maven, for the proofs
 #   older-kafka  the brokers of Apache Kafka 3.9 and 2.8, for the proofs
@@ -43,7 +44,7 @@ elasticsearch_version=8.15.3 # as in internal/testrig/searchtest
 older_kafka_versions=(3.9.1 2.8.2) # as in internal/testrig/kafkatest
 older_mysql_packages=(mysql=5.7 mysql-server=8.0.21) # as in connectors/mysqlcdc/older_test.go
 python_modules=(fastavro==1.12.1 jsonschema==4.25.1 protobuf==6.33.0
-  avro==1.12.2 cramjam==2.15.1 duckdb==2.0.1 polars==2.2.0 pyarrow==27.0.0 zstandard==0.26.0)
+  avro==1.12.2 cramjam==2.15.1 duckdb==2.0.1 polars==2.2.0 pyarrow==27.0.0 pyiceberg==0.12.0 zstandard==0.26.0)
 validator=kubernetes-validate==1.34.1
 
 cache="${TROUPE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/troupe}"
@@ -61,7 +62,7 @@ opensearch_dir="$servers/opensearch-$opensearch_version"
 elasticsearch_dir="$servers/elasticsearch-$elasticsearch_version"
 
 all=(kafka postgresql postgresql-17 pgbouncer mariadb mysql vault seaweedfs opensearch chromium nginx iproute2 python
-  node clients mongodb)
+  node clients mongodb iceberg)
 [ $# -gt 0 ] || set -- "${all[@]}"
 all+=(postgresql-18 elasticsearch older-kafka older-mysql dist packages gate)
 for part; do
@@ -97,7 +98,7 @@ missing_packages() {
   local part
   for part; do
     case $part in
-    kafka | older-kafka | elasticsearch)
+    kafka | older-kafka | elasticsearch | iceberg)
       have_jdk || echo openjdk-17-jdk-headless
       have mvn || echo maven
       ;;
@@ -269,6 +270,7 @@ for part; do
         "$validator_dir/bin/python3" -m pip install -q --disable-pip-version-check "$validator"; } ||
       report "could not install the Python module $validator"
     ;;
+  iceberg) scripts/fetch-iceberg.sh >/dev/null || report "could not fetch Apache Iceberg's jars" ;;
   gate) scripts/web.sh install || report "could not install the web UI's linters" ;;
   vault)
     have "${TROUPE_TEST_VAULT:-vault}" || [ -e "$vault_dir/.complete" ] ||

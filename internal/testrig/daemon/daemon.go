@@ -1,4 +1,4 @@
-// Package daemon runs a server process for s3test and searchtest. The process dies with its parent.
+// Package daemon runs a server process for a test rig. The process dies with its parent.
 package daemon
 
 import (

@@ -1,11 +1,12 @@
-// Command testservers runs a command with one Apache Kafka broker, PostgreSQL, MariaDB, MySQL, SeaweedFS and
-// OpenSearch, which the tests of all packages then share:
+// Command testservers runs a command with one Apache Kafka broker, PostgreSQL, MariaDB, MySQL, SeaweedFS,
+// OpenSearch and Iceberg catalog server, which the tests of all packages then share:
 //
 //	go run ./internal/testrig/testservers go test ./connectors/jdbc/...
 //
 // It passes their addresses in TROUPE_TEST_KAFKA, TROUPE_TEST_POSTGRESQL, TROUPE_TEST_MARIADB, TROUPE_TEST_MYSQL,
-// TROUPE_TEST_SEAWEEDFS and TROUPE_TEST_OPENSEARCH, and starts no server whose variable is already set. It exits with
-// the command's exit code. A server that is not installed is reported; with TROUPE_TEST_STRICT set, it is an error.
+// TROUPE_TEST_SEAWEEDFS, TROUPE_TEST_OPENSEARCH and TROUPE_TEST_ICEBERG, and starts no server whose variable is already
+// set. It exits with the command's exit code. A server that is not installed is reported; with
+// TROUPE_TEST_STRICT set, it is an error.
 package main
 
 import (
@@ -20,6 +21,7 @@ import (
 
 	"github.com/troupeio/troupe/internal/testrig/daemon"
 	"github.com/troupeio/troupe/internal/testrig/dbtest"
+	"github.com/troupeio/troupe/internal/testrig/icebergtest"
 	"github.com/troupeio/troupe/internal/testrig/kafkatest"
 	"github.com/troupeio/troupe/internal/testrig/s3test"
 	"github.com/troupeio/troupe/internal/testrig/searchtest"
@@ -44,6 +46,7 @@ func main() {
 		all[kind.Env()] = func(ctx context.Context) (server, error) { return dbtest.RunShared(ctx, kind) }
 	}
 	all[s3test.EnvServer] = func(ctx context.Context) (server, error) { return s3test.Run(ctx) }
+	all[icebergtest.EnvServer] = func(ctx context.Context) (server, error) { return icebergtest.Run(ctx) }
 	all[searchtest.OpenSearch.Env()] = func(ctx context.Context) (server, error) {
 		return searchtest.Run(ctx, searchtest.OpenSearch)
 	}
