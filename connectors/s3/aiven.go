@@ -13,7 +13,7 @@ import (
 	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/connectors/internal/objects/aiven"
 	"github.com/troupeio/troupe/connectors/internal/objects/sink"
-	"github.com/troupeio/troupe/connectors/s3/internal/store"
+	"github.com/troupeio/troupe/connectors/internal/s3/store"
 	"github.com/troupeio/troupe/internal/awsauth"
 	"github.com/troupeio/troupe/internal/retry"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/troupeio/troupe/connectors/internal/objects/confluent"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine"
 	"github.com/troupeio/troupe/connectors/internal/objects/sink"
-	"github.com/troupeio/troupe/connectors/s3/internal/store"
+	"github.com/troupeio/troupe/connectors/internal/s3/store"
 )
 
 // confluentPlugin returns Confluent's sink class.

@@ -9,8 +9,8 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/objects/engine"
 	"github.com/troupeio/troupe/connectors/internal/objects/sink"
+	"github.com/troupeio/troupe/connectors/internal/s3/store"
 	"github.com/troupeio/troupe/connectors/s3/internal/restore"
-	"github.com/troupeio/troupe/connectors/s3/internal/store"
 )
 
 const metricPrefix = "troupe_s3_"

@@ -99,7 +99,7 @@ func withinWalls(pkg, dependency string) bool {
 const testRigs = "internal/testrig"
 
 // s3Store is the S3 client.
-const s3Store = "connectors/s3/internal/store"
+const s3Store = "connectors/internal/s3/store"
 
 // workerTest runs a worker for the tests of connectors, so it is the one package in connectors that imports actors.
 const workerTest = "connectors/connectortest/workertest"

@@ -17,16 +17,16 @@ var fileAccess = regexp.MustCompile(`\b(os\.(Open\w*|Create\w*|ReadFile|WriteFil
 
 // workerFileAccess lists, by path prefix, the code whose files no connector can name.
 var workerFileAccess = map[string]string{
-	"connectors/jar/": "", // plugin.path and the JVMs
-	"connectors/internal/objects/engine/spool/": "", // the worker's troupe.objects.spill.dir
-	"actors/verify/idset.go":                    "", // the same directory
-	"connectors/file/faketask/":                 "", // for tests
-	"connectors/configprovider/allowed.go":      "os.OpenRoot",
-	"connectors/internal/oncefile/recover.go":   "os.ReadFile", // the boot ID
-	"codec/configtext/":                         "os.ReadFile",
-	"codec/properties/":                         "os.Open",
-	"internal/kafkaprops/jaasfile.go":           "configtext.Read",
-	"internal/kafkaprops/oauthgoogle.go":        "os.ReadFile", // named by the environment
+	"connectors/jar/":                         "", // plugin.path and the JVMs
+	"connectors/internal/spool/":              "", // the worker's troupe.objects.spill.dir
+	"actors/verify/idset.go":                  "", // the same directory
+	"connectors/file/faketask/":               "", // for tests
+	"connectors/configprovider/allowed.go":    "os.OpenRoot",
+	"connectors/internal/oncefile/recover.go": "os.ReadFile", // the boot ID
+	"codec/configtext/":                       "os.ReadFile",
+	"codec/properties/":                       "os.Open",
+	"internal/kafkaprops/jaasfile.go":         "configtext.Read",
+	"internal/kafkaprops/oauthgoogle.go":      "os.ReadFile", // named by the environment
 }
 
 // TestPluginsOpenFilesThroughConfine keeps new code from bypassing connector.allowed.paths.

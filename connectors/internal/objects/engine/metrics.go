@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/connectors"
-	"github.com/troupeio/troupe/connectors/internal/objects/engine/spool"
+	"github.com/troupeio/troupe/connectors/internal/spool"
 )
 
 // metrics holds a task's numbers. It is safe for concurrent use.

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/troupeio/troupe/connectors/internal/format"
-	"github.com/troupeio/troupe/connectors/internal/objects/engine/spool"
+	"github.com/troupeio/troupe/connectors/internal/spool"
 )
 
 // runSize is the size from which a run of rows ends.

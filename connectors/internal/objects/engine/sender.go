@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/connectors"
-	"github.com/troupeio/troupe/connectors/internal/objects/engine/spool"
+	"github.com/troupeio/troupe/connectors/internal/spool"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/retry"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/format"
-	"github.com/troupeio/troupe/connectors/internal/objects/engine/spool"
+	"github.com/troupeio/troupe/connectors/internal/spool"
 )
 
 // stageStep is the memory that an encoded file takes before it asks the worker's budget for more.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/troupeio/troupe/connectors/internal/format/avrofile"
-	"github.com/troupeio/troupe/connectors/internal/objects/engine/spool"
+	"github.com/troupeio/troupe/connectors/internal/spool"
 )
 
 func TestFramedFileEqualsTheWrittenFile(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/keydef"
-	"github.com/troupeio/troupe/connectors/internal/objects/engine/spool"
+	"github.com/troupeio/troupe/connectors/internal/spool"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/contract"
 	"github.com/troupeio/troupe/internal/finding"

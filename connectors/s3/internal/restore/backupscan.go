@@ -13,7 +13,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/objects/backup"
-	"github.com/troupeio/troupe/connectors/s3/internal/store"
+	"github.com/troupeio/troupe/connectors/internal/s3/store"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/finding"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/connectors"
-	"github.com/troupeio/troupe/connectors/s3/internal/store"
+	"github.com/troupeio/troupe/connectors/internal/s3/store"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/retry"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/connectors/connectortest"
-	"github.com/troupeio/troupe/connectors/s3/internal/store"
+	"github.com/troupeio/troupe/connectors/internal/s3/store"
 	"github.com/troupeio/troupe/internal/finding"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/troupeio/troupe/codec/configdef"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/keydef"
-	"github.com/troupeio/troupe/connectors/s3/internal/store"
+	"github.com/troupeio/troupe/connectors/internal/s3/store"
 	"github.com/troupeio/troupe/internal/avrodata"
 )
 
