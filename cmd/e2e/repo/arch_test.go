@@ -24,9 +24,6 @@ var kafkaUsers = []string{"actors", "cluster", "cmd/doctor", "cmd/dev", "interna
 	"internal/recordbatch", "connectors/mirror",
 	"connectors/internal/cdc", "connectors/mysqlcdc", workerTest}
 
-// searchServer signs requests with SigV4.
-const searchServer = "connectors/search/internal/server"
-
 // homes are libraries that only the named packages import, so that they can be
 // replaced.
 var homes = map[string][]string{
@@ -43,7 +40,7 @@ var homes = map[string][]string{
 	"github.com/google/cel-go":                 {"connectors/transforms/expr"},
 	"github.com/coreos/go-oidc/v3":             {"restapi/sso"},
 	"github.com/go-jose/go-jose/v4":            {"restapi/sso"},
-	"github.com/aws":                           {"internal/awsauth", "internal/secretstore", s3Store, searchServer},
+	"github.com/aws":                           {"internal/awsauth", "internal/secretstore", s3Store},
 	"github.com/spf13":                         {"cmd"},
 	"github.com/prometheus":                    {"actors/telemetry"},
 	"go.opentelemetry.io":                      {"actors/telemetry"},
