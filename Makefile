@@ -88,6 +88,7 @@ races:
 	scripts/test.sh race $@ ./actors/... ./cluster/... ./restapi/... ./connectors/jdbc/... \
 		./connectors/internal/database/... ./internal/kafkaprops/...
 	scripts/test.sh race $@-sinks -short ./connectors/s3/... ./connectors/internal/objects/... \
+	  ./connectors/internal/s3/... ./connectors/internal/spool \
 		./connectors/search/... ./connectors/httpsink/... ./connectors/internal/batch/... ./internal/httpclient/...
 
 # The end-to-end tests in their long forms, with their bounds on wall time.
