@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/logical"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/tablecopy"
@@ -23,11 +24,11 @@ type sourceTable struct{ schema, table string }
 func (o sourceTable) String() string { return fmt.Sprintf("%q.%q", o.schema, o.table) }
 
 func sourceTableOf(source data.Value) sourceTable {
-	schema := named(source, "schema")
+	schema := logical.Member(source, "schema")
 	if schema.IsNull() {
-		schema = named(source, "db")
+		schema = logical.Member(source, "db")
 	}
-	return sourceTable{schema.Str(), named(source, "table").Str()}
+	return sourceTable{schema.Str(), logical.Member(source, "table").Str()}
 }
 
 func (k *copier) claimID(table string) string {

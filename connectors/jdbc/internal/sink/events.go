@@ -8,67 +8,17 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/logical"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/contract"
 	"github.com/troupeio/troupe/internal/finding"
 )
 
-// envelope has the parts of a change event that the sink reads.
-type envelope struct {
-	op            string
-	after, source data.Value
-	row           *data.Schema // of after; nil in a schemaless event
-}
-
-// envelopeReader caches the fields of the last schema. The zero value is ready for use.
-type envelopeReader struct {
-	schema            *data.Schema
-	op, after, source *data.Field
-}
-
-// read reports whether a value is a change event, and returns its parts.
-func (e *envelopeReader) read(v data.Value) (envelope, bool) {
-	if v.Kind() == data.KindMap {
-		op, source := named(v, "op"), named(v, "source")
-		after, ok := v.Map().Get("after")
-		if !ok || op.Kind() != data.KindString || source.Kind() != data.KindMap {
-			return envelope{}, false
-		}
-		return envelope{op: op.Str(), after: after, source: source}, true
-	}
-	st := v.Struct()
-	if st == nil {
-		return envelope{}, false
-	}
-	if s := st.Schema(); s != e.schema {
-		*e = envelopeReader{s, s.Field("op"), s.Field("after"), s.Field("source")}
-	}
-	if e.op == nil || e.after == nil || e.after.Schema.Type() != data.Struct ||
-		st.At(e.op.Index).Kind() != data.KindString {
-		return envelope{}, false
-	}
-	out := envelope{op: st.At(e.op.Index).Str(), after: st.At(e.after.Index), row: e.after.Schema}
-	if e.source != nil {
-		out.source = st.At(e.source.Index)
-	}
-	return out, true
-}
-
-// named returns a field of a struct or a schemaless object, or null.
-func named(v data.Value, name string) (field data.Value) {
-	if st := v.Struct(); st != nil {
-		field, _ = st.Get(name)
-	} else if v.Kind() == data.KindMap {
-		field, _ = v.Map().Get(name)
-	}
-	return field
-}
-
 // events turns the records of Debezium's class into flat rows and tombstones. A task owns it.
 type events struct {
 	tables    *tables
 	tc        connectors.SinkTaskContext
-	envelopes envelopeReader
+	envelopes logical.EnvelopeReader
 	rows      []data.Record // the rewritten records of the current attempt; it never grows beyond its capacity
 	deleted   *data.Record  // the previous record, if it was a delete event
 
@@ -102,30 +52,30 @@ func (e *events) reset(n int) {
 // plan returns the target and the plan of a record, and the record to write. The target is nil if there is no work.
 func (e *events) plan(ctx context.Context, r *data.Record) (d *target, p plan, row *data.Record, err error) {
 	c, deleted := e.tables.c, e.deleted
-	event, isEvent := e.envelopes.read(r.Value)
+	event, isEvent := e.envelopes.Read(r.Value)
 	e.deleted = nil
 	switch tombstone := r.Value.IsNull(); {
-	case (tombstone || event.op == "d") && !c.Deletes,
+	case (tombstone || event.Op == "d") && !c.Deletes,
 		tombstone && deleted != nil && deleted.Topic == r.Topic && deleted.Key.Equal(r.Key):
 		return nil, p, nil, nil
 	case !isEvent && !tombstone:
 		err = checkFlat(r.ValueSchema)
-	case isEvent && event.after.IsNull() && event.op != "d" && event.op != "t":
+	case isEvent && event.After.IsNull() && event.Op != "d" && event.Op != "t":
 		err = unfit("the change event has no row in its field after")
 	}
 	if err != nil {
 		return nil, p, nil, aboutRecord(r, err)
 	}
-	if d, err = e.target(r, event.source); d == nil {
+	if d, err = e.target(r, event.Source); d == nil {
 		return nil, p, nil, err
 	}
 	if c.Copy && isEvent && e.tc != nil { // a checker has no task, and claims nothing
-		if ok, err := e.tables.admits(ctx, d, sourceTableOf(event.source)); !ok {
+		if ok, err := e.tables.admits(ctx, d, sourceTableOf(event.Source)); !ok {
 			e.only[r.Topic] = nil // skips its tombstones too
 			return nil, p, nil, err
 		}
 	}
-	if event.op == "t" {
+	if event.Op == "t" {
 		if ok, err := e.mayTruncate(ctx, d, r); !ok {
 			return nil, p, nil, err
 		}
@@ -133,10 +83,10 @@ func (e *events) plan(ctx context.Context, r *data.Record) (d *target, p plan, r
 	}
 	e.rows = append(e.rows, *r)
 	row = &e.rows[len(e.rows)-1]
-	if event.op == "d" {
+	if event.Op == "d" {
 		row.ValueSchema, row.Value, e.deleted = nil, data.Null, r
 	} else if isEvent {
-		row.ValueSchema, row.Value = event.row, event.after
+		row.ValueSchema, row.Value = event.Row, event.After
 	}
 	if c.Debezium.HeaderKey {
 		if row.KeySchema, row.Key, err = headerKey(r); err != nil {
@@ -172,12 +122,12 @@ func (e *events) target(r *data.Record, source data.Value) (*target, error) {
 	}
 	e.route = append(e.route[:0], r.Topic...)
 	for _, field := range e.sourceFields {
-		e.route = named(source, field).AppendText(append(e.route, 0))
+		e.route = logical.Member(source, field).AppendText(append(e.route, 0))
 	}
 	d := e.routes[string(e.route)]
 	if d == nil {
 		name, err := e.tables.c.collectionName(r.Topic, func(field string) string {
-			if v := named(source, field); !v.IsNull() {
+			if v := logical.Member(source, field); !v.IsNull() {
 				return strings.Clone(v.String())
 			}
 			return ""

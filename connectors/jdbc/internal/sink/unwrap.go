@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/logical"
 	"github.com/troupeio/troupe/internal/advice"
 )
 
@@ -15,7 +16,7 @@ func (t *tables) adviseUnwrap(d *target, r *data.Record, err error) error {
 	if t.c.Debezium != nil || transient(err) || d != nil && d.table != nil && d.table.column("after") != nil {
 		return err
 	}
-	event, ok := new(envelopeReader).read(r.Value)
+	event, ok := new(logical.EnvelopeReader).Read(r.Value)
 	if class := connectors.ClassOf(err); !ok || class != connectors.Configuration && class != connectors.Poison {
 		return err
 	}
@@ -32,7 +33,7 @@ func (t *tables) adviseUnwrap(d *target, r *data.Record, err error) error {
 		}
 	}
 	add("unwrap", "type", "io.debezium.transforms.ExtractNewRecordState", "replace.null.with.default", "false")
-	if table := named(event.source, "table"); c.TableFormat == "${topic}" && len(c.Tables) == 0 && !c.Normalize &&
+	if table := logical.Member(event.Source, "table"); c.TableFormat == "${topic}" && len(c.Tables) == 0 && !c.Normalize &&
 		strings.HasSuffix(r.Topic, "."+table.String()) {
 		if cure.Text += " Give the table the name that it has in the source."; c.OneTopic {
 			cure.Settings["table.name.format"] = table.String()
