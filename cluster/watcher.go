@@ -62,6 +62,8 @@ type TaskReport struct {
 	ClassNote string `json:"class_note,omitempty"`
 	// Capture is the report of a change data capture task.
 	Capture *capture.Report `json:"capture,omitempty"`
+	// LastCommit is the time of the current run's last commit, for a sink that commits to tables at intervals.
+	LastCommit *time.Time `json:"last_commit,omitempty"`
 	// Risks are the risks that the task's current run has found.
 	Risks []finding.Entry `json:"risks,omitempty"`
 

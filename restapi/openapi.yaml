@@ -3692,6 +3692,10 @@ components:
         dead_letter_failures:
           type: integer
           description: Skipped records that the dead letter queue did not accept.
+        last_commit:
+          type: string
+          format: date-time
+          description: The time of the last commit of an Iceberg sink's task, since the task started.
         class_note:
           type: string
           description: Why the connector's class runs natively or from a jar, where both are possible.

@@ -54,6 +54,19 @@ func (f *Facts) addCapture(e *cluster.Explanation) {
 	}
 }
 
+// addLastCommit notes the latest commit of a sink's tasks.
+func (f *Facts) addLastCommit(e *cluster.Explanation) {
+	var last time.Time
+	for _, r := range f.Reports {
+		if r.LastCommit != nil && r.LastCommit.After(last) {
+			last = *r.LastCommit
+		}
+	}
+	if !last.IsZero() {
+		e.Notes = append(e.Notes, "The last commit was "+duration(f.Now.Sub(last))+" ago.")
+	}
+}
+
 // captureRisks returns the risks of change data capture that no task lists as such. e has its health and its capture.
 func (f *Facts) captureRisks(e *cluster.Explanation) (out []finding.Entry) {
 	add := func(risk connectors.Finding) {

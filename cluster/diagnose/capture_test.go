@@ -38,6 +38,8 @@ func TestCapture(t *testing.T) {
 		{name: "another connector"},
 		{name: "class", changes: []change{func(_ *Facts, r *cluster.TaskReport) { r.ClassNote = "X runs from a jar" }},
 			notes: `X runs from a jar\.`},
+		{name: "last commit", notes: `The last commit was 3 minutes ago\.`,
+			changes: []change{func(f *Facts, r *cluster.TaskReport) { r.LastCommit = new(f.Now.Add(-3 * time.Minute)) }}},
 		{name: "little WAL", changes: []change{reports(capture.Report{Log: slot(5 << 20)})},
 			notes: `Replication slot s retains 5\.0 MB of WAL\.`},
 		{name: "much WAL", changes: []change{reports(capture.Report{Log: slot(12 << 30)})},

@@ -92,6 +92,7 @@ func Explain(f Facts) cluster.Explanation {
 	}
 	out.Healthy = healthy(out.Health)
 	f.addCapture(&out)
+	f.addLastCommit(&out)
 	out.Findings = f.findings(f.captureRisks(&out)...)
 	alignSkipCures(&out)
 	for _, e := range out.Findings {

@@ -110,6 +110,7 @@ func (h local) report(t *worker.TaskInfo, now time.Time) cluster.TaskReport {
 			r.Risks = append(r.Risks, risk.Hide(h.hide))
 		}
 		r.Capture = captureReport(&published.Board, r.Risks)
+		r.LastCommit = instant(published.Board.LastCommit())
 	}
 	return r
 }

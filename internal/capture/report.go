@@ -95,6 +95,7 @@ type Board struct {
 	handler  Handler
 	snapshot *Snapshot
 	log      *Log
+	commit   time.Time
 }
 
 // update changes the board of a task context, if it has one.
@@ -111,6 +112,16 @@ func update(tc any, change func(*Board)) {
 
 // SetSnapshot publishes the progress of a snapshot; nil: there is none. s must not be modified afterwards.
 func SetSnapshot(tc any, s *Snapshot) { update(tc, func(b *Board) { b.snapshot = s }) }
+
+// SetLastCommit publishes the time at which a sink last made its records visible.
+func SetLastCommit(tc any, at time.Time) { update(tc, func(b *Board) { b.commit = at }) }
+
+// LastCommit returns the time from [SetLastCommit], or zero.
+func (b *Board) LastCommit() time.Time {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.commit
+}
 
 // SetLog publishes the state of the database's log; nil: it is unknown. l must not be modified afterwards.
 func SetLog(tc any, l *Log) { update(tc, func(b *Board) { b.log = l }) }

@@ -78,6 +78,13 @@ const (
 	IndexMissing = "index_missing"
 )
 
+// The codes of the Iceberg sink, which also uses FieldsDropped.
+const (
+	RecordsUnrouted = "records_unrouted"
+	TableReset      = "table_reset"
+	TableUpkeep     = "table_upkeep"
+)
+
 // The codes of the S3, search and HTTP connectors.
 const (
 	FieldsDropped    = "fields_dropped"
