@@ -3,6 +3,10 @@
 //
 // The encoding is stored data: a version byte, the hash of the settings, and the rotations. Numbers are varints, and
 // offsets are relative to the end of the previous rotation.
+//
+// A rotation has its end offset, its first offset, a counted list of clock times (offset, epoch milliseconds) and a
+// counted list of objects (hash of the group, first offset). Hashes are big-endian CRC-32, and varints are zigzag
+// encoded. In a list, each number after the first entry is relative to the previous entry.
 package plan
 
 import (
