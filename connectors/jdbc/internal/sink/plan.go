@@ -36,6 +36,7 @@ type plan struct {
 	remove   bool
 	truncate bool // remove all rows
 	move     bool // remove a key by giving its row the key in the record's value
+	snapshot bool // the rows are probably new
 	omit     omission
 }
 
@@ -245,6 +246,9 @@ func (t *tables) statement(d *target, p plan) (statement, error) {
 		s, err = t.compilePartial(d.table, l, p.omit)
 	default:
 		s, err = t.session.compile(d.table, l, p.remove)
+		if upsert, ok := s.(loader); ok && p.snapshot {
+			s = upsert.forNewRows()
+		}
 	}
 	if err != nil {
 		return nil, err

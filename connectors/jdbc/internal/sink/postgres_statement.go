@@ -20,8 +20,9 @@ type postgresStatement struct {
 	columns []postgresColumn
 	keys    int
 	mode    string
-	copies  bool
 	params  [][]byte
+
+	copyText string // the COPY statement; empty if the table or a column does not allow it
 
 	accepts  []acceptor // by column
 	required []bool
@@ -64,8 +65,8 @@ func (p *postgres) compile(t *table, l *layout, remove bool) (statement, error) 
 	if t.isolated {
 		s.guard = guardStatement(t.guard)
 	}
-	if s.copies = same && !remove && s.mode != "upsert" && s.mode != "update"; s.copies {
-		s.multi = "COPY " + t.quoted + " (" + s.names() + ") FROM STDIN BINARY; " +
+	if same && !remove && s.mode != "update" {
+		s.copyText = "COPY " + t.quoted + " (" + s.names() + ") FROM STDIN BINARY; " +
 			guardStatement(t.guard+" AND "+sameTypes(t.id, types))
 	}
 	return s, nil
@@ -197,7 +198,7 @@ func errNothingToSet(t *table) error {
 }
 
 func (s *postgresStatement) run(ctx context.Context, records []*data.Record) (n int64, err error) {
-	copies := s.copies && len(records) > 1
+	copies := s.copyText != "" && s.mode != "upsert" && len(records) > 1
 	if copies || s.p.queue.full() {
 		if n, err = s.p.flush(ctx); err != nil {
 			return 0, err
@@ -254,7 +255,7 @@ func (s *postgresStatement) copy(ctx context.Context, records []*data.Record) (i
 	}
 	b = append(b, 0xff, 0xff)
 	s.p.keep(b)
-	tag, err := s.p.conn.PgConn().CopyFrom(ctx, bytes.NewReader(b), s.multi)
+	tag, err := s.p.conn.PgConn().CopyFrom(ctx, bytes.NewReader(b), s.copyText)
 	if err != nil {
 		s.p.buf = nil // the driver may still read from it
 	}
