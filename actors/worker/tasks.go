@@ -45,6 +45,9 @@ func (w *Worker) taskProps(id connectors.TaskID, want WantedTask, throttle *flow
 		FlushInterval: w.FlushInterval, FlushTimeout: w.FlushTimeout, StallTimeout: w.StallTimeout,
 		FlushIntervalSet: w.Props["offset.flush.interval.ms"] != "",
 		StartedBy:        task.NewStartedBy(want.Cause), Throttle: throttle, Spans: w.Spans}
+	if settings.BufferBytes > 0 {
+		common.Budget = min(common.Budget, settings.BufferBytes)
+	}
 	p, ok := w.Registry.Choose(connectors.ConnectorChoice(want.Connector))
 	if ok {
 		info.Kind, info.Class, info.Version = p.Kind, p.Class, p.Version

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/troupeio/troupe/internal/commonconfig"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 	"github.com/troupeio/troupe/internal/tablecopy"
 )
@@ -30,9 +31,14 @@ const (
 
 	// maxRecordBytes leaves space for the record's overhead in the producer's default buffer of 32 MiB.
 	maxRecordBytes = "32000000"
-	compression    = "lz4"
+	// batchBytes keeps batches small although a single record may be large.
+	batchBytes  = "1048576"
+	compression = "snappy"
+	// sourceBuffer and sinkBuffer hold a few batches. The target sets the pace, so more would only cost memory.
+	sourceBuffer = "4194304"
+	sinkBuffer   = "8388608"
 	// batchRows is the most rows in one transaction of the target.
-	batchRows = "5000"
+	batchRows = "2000"
 )
 
 var sourceClasses = map[string]string{
@@ -47,6 +53,7 @@ func sourceSettings(kind string) config {
 		"connector.class":                        sourceClasses[kind],
 		"troupe.plugin.prefer":                   "native",
 		"troupe.debezium.release":                "3.7",
+		commonconfig.TaskBuffer:                  sourceBuffer,
 		tablecopy.SourceSetting:                  "true",
 		"troupe.snapshot.new.tables":             "true",
 		"troupe.exact.values":                    "true",
@@ -86,6 +93,7 @@ func sinkSettings() config {
 	return config{
 		"connector.class":       sinkClass,
 		"troupe.plugin.prefer":  "native",
+		commonconfig.TaskBuffer: sinkBuffer,
 		tablecopy.TargetSetting: "true",
 		"batch.size":            batchRows,
 		"insert.mode":           "upsert",
@@ -171,6 +179,7 @@ func (p *planning) setClients() {
 	if !override(p.source, kafkaprops.Producer, "max.request.size", maxRecordBytes) {
 		p.note("The worker allows no client overrides, so its producer.max.request.size limits the size of a row.")
 	}
+	override(p.source, kafkaprops.Producer, "batch.size", batchBytes)
 	if reset := strings.TrimSpace(p.Plugins.Props["consumer.auto.offset.reset"]); reset != "" && reset != "earliest" {
 		p.sink["consumer.override.auto.offset.reset"] = "earliest" // required, so validation reports a refusal
 	}

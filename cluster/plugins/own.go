@@ -27,8 +27,10 @@ func ownErrors(config map[string]string) map[string]error {
 				allowed[1])
 		}
 	}
-	if err := commonconfig.Check(config, commonconfig.VerifyInterval); err != nil {
-		out[commonconfig.VerifyInterval] = err
+	for _, name := range []string{commonconfig.VerifyInterval, commonconfig.TaskBuffer} {
+		if err := commonconfig.Check(config, name); err != nil {
+			out[name] = err
+		}
 	}
 	if patterns := topiclimit.Of(config).Patterns; patterns != nil {
 		if err := topiclimit.CheckPatterns(patterns); err != nil {

@@ -86,7 +86,7 @@ func (f *finder) ofPart(key, between string) (unread *Unread, ok bool) {
 var placementSettings = []string{"placement.require", "placement.avoid", "placement.weight", connectors.PreferSetting, "plugin.host.isolation", "plugin.host.memory",
 	topiclimit.Setting, topiclimit.RoleSetting,
 	"errors.deadletterqueue.preview", "errors.deadletterqueue.timestamp", "tap.preview", ThrottleRecords, ThrottleBytes,
-	commonconfig.VerifyInterval, commonconfig.VerifyIgnore}
+	commonconfig.TaskBuffer, commonconfig.VerifyInterval, commonconfig.VerifyIgnore}
 
 // frameworkNames are the settings of every source and of every sink. A node that takes over
 // others' work starts many connectors at once.

@@ -17,6 +17,7 @@ import (
 // Names of the settings that other packages pass to [Check] or name in messages.
 const (
 	TasksMax            = "tasks.max"
+	TaskBuffer          = "troupe.task.buffer.bytes"
 	RetryTimeout        = "errors.retry.timeout"
 	RetryDelayMax       = "errors.retry.delay.max.ms"
 	DeadLetterTopic     = "errors.deadletterqueue.topic.name"
@@ -53,6 +54,7 @@ type Settings struct {
 	DeadLetters DeadLetters
 	Placement   Placement
 
+	BufferBytes                      int64 // lowers the worker's task.buffer.bytes; 0 if it is not set
 	RecordsPerSecond, BytesPerSecond int64 // 0 for no limit
 	TapText                          bool  // the tap shows the text of records
 
@@ -95,6 +97,7 @@ var definition = sync.OnceValue(func() *configdef.Def {
 		{Name: DeadLetterPreview, Type: configdef.String, Default: "form",
 			Validator: configdef.OneOfAnyCase("form", "text")},
 		{Name: TapPreview, Type: configdef.String, Default: "form", Validator: configdef.OneOfAnyCase("form", "text")},
+		{Name: TaskBuffer, Type: configdef.Long, Default: "0", Validator: configdef.AtLeast(0)},
 		{Name: "placement.require", Type: configdef.String},
 		{Name: "placement.avoid", Type: configdef.String},
 		{Name: "placement.weight", Type: configdef.Double},
@@ -146,6 +149,7 @@ func Parse(config map[string]string) Settings {
 			Weight:  value[float64](config, "placement.weight"),
 		},
 		RecordsPerSecond: max(0, number(ThrottleRecords)),
+		BufferBytes:      max(0, number(TaskBuffer)),
 		BytesPerSecond:   max(0, number(ThrottleBytes)),
 		TapText:          word(TapPreview) == "text",
 		VerifyInterval:   time.Duration(min(max(0, number(VerifyInterval)), maxMillis)) * time.Millisecond,

@@ -92,6 +92,8 @@ func TestMapping(t *testing.T) {
 		{"a request by default", Producer, with(), kgo.BrokerMaxWriteBytes, int32(1000000)},
 		{"max.request.size bounds the request", Producer, with("max.request.size", "209715200"), kgo.BrokerMaxWriteBytes, int32(209715200)},
 		{"and the batch", Producer, with("max.request.size", "150000"), kgo.ProducerBatchMaxBytes, int32(150000 - 1024)},
+		{"batch.size bounds a large batch", Producer, with("max.request.size", "32000000", "batch.size", "16384"),
+			kgo.ProducerBatchMaxBytes, int32(1 << 20)},
 
 		{"group", Consumer, with("group.id", "g"), kgo.ConsumerGroup, "g"},
 		{"no group", Consumer, with(), kgo.ConsumerGroup, ""},

@@ -158,7 +158,11 @@ func (b *build) maxRequest(v value) {
 		size = usualRequest
 	}
 	size = max(minBatch+RequestMargin, size)
-	b.add(kgo.ProducerBatchMaxBytes(size-RequestMargin), kgo.BrokerMaxWriteBytes(size))
+	batch := size - RequestMargin
+	if limit := b.values["batch.size"]; limit.set {
+		batch = int32(min(int64(batch), max(limit.n, batchBytes)))
+	}
+	b.add(kgo.ProducerBatchMaxBytes(batch), kgo.BrokerMaxWriteBytes(size))
 }
 
 func (b *build) bufferMemory(v value) {

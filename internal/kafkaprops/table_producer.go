@@ -44,8 +44,8 @@ func producerTable() []Entry {
 				"topic or broker has a lower limit, they shrink automatically, and this is logged.",
 			check: atLeast(0), set: (*build).maxRequest},
 		{Name: "batch.size", Type: Int, Default: "16384", Importance: "MEDIUM", Valid: "[0,...]", Effect: Mapped,
-			Note: "Bytes after which records without a key switch to another partition. It doesn't limit the " +
-				"batch size; max.request.size does. If not set, it equals max.request.size, at most 1 MiB, " +
+			Note: "Bytes after which records without a key switch to another partition. If set, it also limits " +
+				"batches outside transactions, but not below 1 MiB. If not set, it equals max.request.size, at most 1 MiB, " +
 				"since 16 KiB would slow this client down.",
 			check: atLeast(0), by: "partitioner.class"},
 		{Name: "partitioner.ignore.keys", Type: Boolean, Default: "false", Importance: "MEDIUM", Effect: Mapped, Note: "As Kafka's.", by: "partitioner.class"},
