@@ -115,7 +115,7 @@ func (r *consumeLoop) fetchErrors(fs kgo.Fetches) error {
 			class = connectors.Configuration
 		case errors.As(err, &large):
 			fatal = &connectors.Error{JavaClass: "org.apache.kafka.common.errors.RecordTooLargeException", Class: connectors.Configuration,
-				Msg: fmt.Sprintf("The batch of records at offset %d of topic %s, partition %d, unpacks to more than %d bytes. Raise task.buffer.bytes of the worker above its size, or set the connector's offset to %d to go on behind it",
+				Msg: fmt.Sprintf("The batch of records at offset %d of topic %s, partition %d, unpacks to more than %d bytes. Raise task.buffer.bytes of the worker, and troupe.task.buffer.bytes if the connector sets it, above its size, or set the connector's offset to %d to go on behind it",
 					large.Offset, large.Topic, large.Partition, kafkaprops.MaxUnpacked(r.Budget), large.NextOffset)}
 			return
 		case errors.As(err, &undefined):

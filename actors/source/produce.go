@@ -1,6 +1,7 @@
 package source
 
 import (
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -116,12 +117,12 @@ func (r *sourceRun) produceSome(raws []pipeline.Raw, slab *slab, states []pipeli
 			return nil
 		}
 		raw := &raws[i]
-		if raw.Topic != last || last == "" {
-			if err := r.useTopic(raw.Topic); err != nil {
+		if (raw.Topic != last || last == "") && !r.topics[raw.Topic] {
+			if err := r.useTopics(raws, states); err != nil {
 				return err
 			}
-			last = raw.Topic
 		}
+		last = raw.Topic
 		if err := pipeline.CheckTimestamp(raw.Timestamp); err != nil {
 			return err
 		}
@@ -181,26 +182,34 @@ func (r *sourceRun) produceThroughPlugins(recs []*kgo.Record, promise func(*kgo.
 	return nil
 }
 
-func (r *sourceRun) useTopic(topic string) error {
-	if topic == "" {
-		return connectors.Errorf("a record without a topic cannot be sent")
-	}
-	if r.topics[topic] {
-		return nil
-	}
-	if r.Transactions != nil && topic == r.Transactions.OffsetsTopic {
-		return connectors.Errorf("Source tasks may not produce to their own offsets topics when exactly-once support is enabled")
+// useTopics prepares the topics of the live records that the run has not written to yet. They are created together,
+// because the brokers need about as long for many as for one.
+func (r *sourceRun) useTopics(raws []pipeline.Raw, states []pipeline.State) error {
+	var added []string
+	for i := range raws {
+		switch topic := raws[i].Topic; {
+		case states != nil && states[i] != pipeline.Live, r.topics[topic], slices.Contains(added, topic):
+		case topic == "":
+			return connectors.Errorf("a record without a topic cannot be sent")
+		case r.Transactions != nil && topic == r.Transactions.OffsetsTopic:
+			return connectors.Errorf(
+				"Source tasks may not produce to their own offsets topics when exactly-once support is enabled")
+		default:
+			added = append(added, topic)
+		}
 	}
 	if t := r.parts.Load().Topics; t != nil {
-		if err := t.Ensure(r.run.Context(), topic); err != nil {
+		if err := t.Ensure(r.run.Context(), added...); err != nil {
 			return err
 		}
 	}
-	if len(r.topics) == 0 { // for later topics the client waits, and sends to the others meanwhile
-		kafkaclient.AwaitCreation(r.run.ReadContext(), r.parts.Load().Client, topic)
+	for _, topic := range added {
+		if len(r.topics) == 0 { // for later topics the client waits, and sends to the others meanwhile
+			kafkaclient.AwaitCreation(r.run.ReadContext(), r.parts.Load().Client, topic)
+		}
+		r.topics[topic] = true
+		r.Listener.TopicUsed(r.ID, topic)
 	}
-	r.topics[topic] = true
-	r.Listener.TopicUsed(r.ID, topic)
 	return nil
 }
 

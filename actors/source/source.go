@@ -30,10 +30,10 @@ type OffsetStore interface {
 	Put(ctx context.Context, offsets []PartitionOffset) error
 }
 
-// TopicEnsurer creates a topic before the first record goes there, by the
+// TopicEnsurer creates topics before their first records are sent, by the
 // connector's topic.creation rules.
 type TopicEnsurer interface {
-	Ensure(ctx context.Context, topic string) error
+	Ensure(ctx context.Context, topics ...string) error
 }
 
 // Destination checks the topics of a task that restores records exactly.

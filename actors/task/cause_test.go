@@ -60,7 +60,7 @@ func (fails) ToConnect(string, []byte) (*data.Schema, data.Value, error) {
 
 func (fails) Apply(*data.Record) (bool, error) { return false, errCause }
 
-func (fails) Ensure(context.Context, string) error { return errCause }
+func (fails) Ensure(context.Context, ...string) error { return errCause }
 
 // TestCauseComesFirst: wherever a task fails, the first line of its trace and the line in
 // the log name the cause. Many tools show no more than that.

@@ -173,7 +173,7 @@ func TestPanics(t *testing.T) {
 
 type bangs struct{}
 
-func (bangs) Ensure(context.Context, string) error { panic("told to") }
+func (bangs) Ensure(context.Context, ...string) error { panic("told to") }
 
 // TestStartThatReturnsLate: a plugin is not stopped beside its Start, but once that
 // returns.

@@ -150,13 +150,13 @@ type batchSizes struct {
 
 // Ensure implements [source.TopicEnsurer]. A topic whose configuration this client may not read
 // gets batches of the usual size.
-func (s *batchSizes) Ensure(ctx context.Context, topic string) error {
+func (s *batchSizes) Ensure(ctx context.Context, topics ...string) error {
 	if s.next != nil {
-		if err := s.next.Ensure(ctx, topic); err != nil {
+		if err := s.next.Ensure(ctx, topics...); err != nil {
 			return err
 		}
 	}
-	configs, err := kadm.NewClient(s.client).DescribeTopicConfigs(ctx, topic)
+	configs, err := kadm.NewClient(s.client).DescribeTopicConfigs(ctx, topics...)
 	if err != nil {
 		return nil //nolint:nilerr // see above
 	}
@@ -164,7 +164,7 @@ func (s *batchSizes) Ensure(ctx context.Context, topic string) error {
 		for _, k := range c.Configs {
 			if n, err := strconv.ParseInt(k.MaybeValue(), 10, 32); k.Key == "max.message.bytes" && err == nil {
 				s.mu.Lock()
-				s.most[topic] = int32(n)
+				s.most[c.Name] = int32(n)
 				s.mu.Unlock()
 			}
 		}

@@ -53,11 +53,16 @@ func (b *builder) protect(next source.TopicEnsurer) source.TopicEnsurer {
 }
 
 // Ensure implements [source.TopicEnsurer].
-func (g guardedTopics) Ensure(ctx context.Context, topic string) error {
-	if err := g.check(topic); err != nil || g.next == nil {
-		return err
+func (g guardedTopics) Ensure(ctx context.Context, topics ...string) error {
+	for _, topic := range topics {
+		if err := g.check(topic); err != nil {
+			return err
+		}
 	}
-	return g.next.Ensure(ctx, topic)
+	if g.next == nil {
+		return nil
+	}
+	return g.next.Ensure(ctx, topics...)
 }
 
 // matchTimeout bounds the listing of topics during a validation.

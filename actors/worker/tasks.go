@@ -41,13 +41,11 @@ func (w *Worker) taskProps(id connectors.TaskID, want WantedTask, throttle *flow
 	log := w.Log.With("connector", id.Connector, "task", id.Task)
 	common := task.Common{ID: id, Log: log, Policy: w.Policy, Listener: w.Listener, Metrics: info.Metrics,
 		History: info.History, Tap: info.Tap, Lease: permit, Done: w.Done, Grace: w.Grace,
-		CallTimeout: w.CallTimeout, Budget: w.Budget, NodeBuffer: w.NodeBuffer, SinkBuffers: w.SinkBuffers,
+		CallTimeout: w.CallTimeout, Budget: settings.Buffer(w.Budget),
+		NodeBuffer: w.NodeBuffer, SinkBuffers: w.SinkBuffers,
 		FlushInterval: w.FlushInterval, FlushTimeout: w.FlushTimeout, StallTimeout: w.StallTimeout,
 		FlushIntervalSet: w.Props["offset.flush.interval.ms"] != "",
 		StartedBy:        task.NewStartedBy(want.Cause), Throttle: throttle, Spans: w.Spans}
-	if settings.BufferBytes > 0 {
-		common.Budget = min(common.Budget, settings.BufferBytes)
-	}
 	p, ok := w.Registry.Choose(connectors.ConnectorChoice(want.Connector))
 	if ok {
 		info.Kind, info.Class, info.Version = p.Kind, p.Class, p.Version

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupeio/troupe/actors/kafkaclient"
@@ -145,17 +146,63 @@ func newTopicCreator(w *Worker, id connectors.TaskID, config map[string]string, 
 }
 
 // Ensure implements source.TopicEnsurer.
-func (t *topicCreator) Ensure(ctx context.Context, topic string) error {
-	return t.create(ctx, topic, t.groupOf(topic))
+func (t *topicCreator) Ensure(ctx context.Context, topics ...string) error {
+	if len(topics) > 1 {
+		topics = t.createTogether(ctx, topics)
+	}
+	for _, topic := range topics {
+		if err := t.create(ctx, topic, t.groupOf(topic)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-func (t *topicCreator) groupOf(topic string) topicGroup {
-	return t.groups[slices.IndexFunc(t.groups, func(g topicGroup) bool { return g.matches(topic) })]
+// createTogether creates the missing topics with one request for each group. It returns the topics that may still be
+// missing, whose errors [topicCreator.create] reports.
+func (t *topicCreator) createTogether(ctx context.Context, topics []string) (left []string) {
+	client, err := t.w.adminClient(t.config, t.clientID())
+	if err != nil {
+		return topics
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, createTimeout)
+	defer cancel()
+	admin := kadm.NewClient(client)
+	listed, err := admin.ListTopics(ctx, topics...)
+	if err != nil {
+		return topics
+	}
+	missing := make(map[int][]string) // by the index of the group
+	for _, topic := range topics {
+		if found, ok := listed[topic]; !ok || found.Err != nil {
+			i := t.groupIndex(topic)
+			missing[i] = append(missing[i], topic)
+		}
+	}
+	for i, names := range missing {
+		g := t.groups[i]
+		results, err := admin.CreateTopics(ctx, g.partitions, g.replicas, g.configs, names...)
+		for _, topic := range names {
+			if result, ok := results[topic]; err != nil || !ok || result.Err != nil {
+				left = append(left, topic)
+			}
+		}
+	}
+	return left
+}
+
+func (t *topicCreator) clientID() string { return "connector-adminclient-" + t.id.String() }
+
+func (t *topicCreator) groupOf(topic string) topicGroup { return t.groups[t.groupIndex(topic)] }
+
+func (t *topicCreator) groupIndex(topic string) int {
+	return slices.IndexFunc(t.groups, func(g topicGroup) bool { return g.matches(topic) })
 }
 
 // create creates a topic unless it exists, or the client may not create it.
 func (t *topicCreator) create(ctx context.Context, topic string, g topicGroup) error {
-	err := t.w.createTopic(ctx, t.config, "connector-adminclient-"+t.id.String(), topic, g.partitions, g.replicas, g.configs)
+	err := t.w.createTopic(ctx, t.config, t.clientID(), topic, g.partitions, g.replicas, g.configs)
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed), errors.Is(err, kerr.UnsupportedVersion):
 		t.log.Warn("the broker does not let this client create topics; leaving it to the broker's own topic creation", "topic", topic, "err", err)

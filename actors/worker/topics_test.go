@@ -3,6 +3,8 @@ package worker
 import (
 	"log/slog"
 	"net"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -65,5 +67,38 @@ func TestTopicCreationFails(t *testing.T) {
 				t.Errorf("%v is of class %s", err, kafkaclient.ClassOf(err))
 			}
 		})
+	}
+}
+
+func TestTopicsAreCreatedTogetherByGroup(t *testing.T) {
+	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(5, "old"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	var requests atomic.Int32
+	c.ControlKey(int16(kmsg.CreateTopics), func(kmsg.Request) (kmsg.Response, error, bool) {
+		requests.Add(1)
+		return nil, nil, false
+	})
+	w := &Worker{Config: Config{Log: slog.New(slog.DiscardHandler), TopicCreation: true,
+		Props: map[string]string{"bootstrap.servers": c.ListenAddrs()[0]}}}
+	topics, err := newTopicCreator(w, connectors.TaskID{Connector: "c"}, map[string]string{
+		"topic.creation.default.partitions": "1", "topic.creation.default.replication.factor": "1",
+		"topic.creation.groups": "wide,bad", "topic.creation.wide.include": "w.*", "topic.creation.wide.partitions": "3",
+		"topic.creation.bad.include": "refused", "topic.creation.bad.replication.factor": "9"}, w.Log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := topics.Ensure(t.Context(), "a", "w1", "old", "b", "w2"); err != nil || requests.Load() != 2 {
+		t.Fatalf("%d requests, want 2: %v", requests.Load(), err)
+	}
+	for topic, want := range map[string]int{"a": 1, "b": 1, "w1": 3, "w2": 3, "old": 5} {
+		if got := len(c.PartitionInfos(topic)); got != want {
+			t.Errorf("%s has %d partitions, want %d", topic, got, want)
+		}
+	}
+	if err := topics.Ensure(t.Context(), "c", "refused"); err == nil || !strings.Contains(err.Error(), "refused") {
+		t.Errorf("the error does not name the refused topic: %v", err)
 	}
 }

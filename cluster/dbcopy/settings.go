@@ -184,6 +184,11 @@ func (p *planning) setClients() {
 		p.sink["consumer.override.auto.offset.reset"] = "earliest" // required, so validation reports a refusal
 	}
 	override(p.sink, kafkaprops.Consumer, "max.poll.records", batchRows)
+	// Otherwise each new table revokes the partitions of all others. The newer group protocol has no such setting.
+	if p.Plugins.Props["consumer.group.protocol"] == "" {
+		override(p.sink, kafkaprops.Consumer, "partition.assignment.strategy",
+			"org.apache.kafka.clients.consumer.CooperativeStickyAssignor")
+	}
 	if p.Plugins.ExactlyOnce {
 		override(p.sink, kafkaprops.Consumer, "isolation.level", "read_committed")
 	}

@@ -3,6 +3,7 @@
 package commonconfig
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -218,3 +219,6 @@ func List(text string) (list []string) {
 func trim(text string) string {
 	return strings.TrimFunc(text, func(r rune) bool { return r <= ' ' || unicode.IsSpace(r) })
 }
+
+// Buffer returns the size of a task's buffer on a worker with the given task.buffer.bytes.
+func (s Settings) Buffer(worker int64) int64 { return min(worker, cmp.Or(s.BufferBytes, worker)) }

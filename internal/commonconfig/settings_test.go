@@ -159,3 +159,11 @@ func TestValuesThatValidationRefuses(t *testing.T) {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }
+
+func TestConnectorOnlyLowersItsBuffer(t *testing.T) {
+	for text, want := range map[string]int64{"": 100, "0": 100, "-1": 100, "40 ": 40, "500": 100} {
+		if got := Parse(map[string]string{TaskBuffer: text}).Buffer(100); got != want {
+			t.Errorf("%q gives %d, want %d", text, got, want)
+		}
+	}
+}

@@ -21,8 +21,9 @@ const (
 	MarkIncremental  = "incremental"
 )
 
-// flushDelay is how long emitted rows wait for more rows before they are handed to the worker.
-const flushDelay = 10 * time.Millisecond
+// flushDelay is how long emitted rows wait for more rows before they are handed to the worker. It is longer
+// than opening a table takes, so that small tables share a batch, whose topics are created together.
+const flushDelay = 100 * time.Millisecond
 
 // load reads whole tables with several threads: a first or a blocking snapshot. The threads convert rows, and the
 // goroutine that holds the emitter sends them.
