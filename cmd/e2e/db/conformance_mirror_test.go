@@ -1,4 +1,4 @@
-package mirror
+package db
 
 import (
 	"errors"
@@ -10,13 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupeio/troupe/connectors/connectortest"
+	"github.com/troupeio/troupe/connectors/mirror"
 	"github.com/troupeio/troupe/internal/testrig/tcptest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
 	"github.com/troupeio/troupe/internal/topiclimit"
 )
 
-// newConfig starts a source with three records in t-0 and a group on the empty t-1, and a target.
-func newConfig(t testing.TB) map[string]string {
+// mirrorConfig starts a source with three records in t-0 and a group on the empty t-1, and a target.
+func mirrorConfig(t testing.TB) map[string]string {
 	start := func(topic string) string {
 		c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ClusterID(topic), kfake.SeedTopics(2, topic))
 		if err != nil {
@@ -44,25 +45,25 @@ func newConfig(t testing.TB) map[string]string {
 		"checkpoints.topic.replication.factor": "1", "heartbeats.topic.replication.factor": "1"}
 }
 
-func TestConformance(t *testing.T) {
-	tier.Integration(t)
-	for i, plugin := range Plugins() {
-		suite := connectortest.Suite{Plugin: plugin, Config: newConfig, Records: 3,
-			Unreachable: func(t testing.TB) map[string]string {
-				closed := tcptest.FreeAddr(t)
-				return map[string]string{"source.cluster.bootstrap.servers": closed, "target.cluster.bootstrap.servers": closed}
-			}}
-		if i > 0 {
-			suite.Records = 1
-			suite.Waivers = map[connectortest.Check]string{connectortest.Resume: "as in Java, the offset is always 0"}
-		}
-		t.Run(plugin.Class, suite.Run)
-	}
+func mirrorSuites() map[string]suites {
+	source := connectortest.Suite{Records: 3,
+		Config: func(t testing.TB) map[string]string {
+			tier.Integration(t)
+			return mirrorConfig(t)
+		},
+		Unreachable: func(t testing.TB) map[string]string {
+			closed := tcptest.FreeAddr(t)
+			return map[string]string{"source.cluster.bootstrap.servers": closed, "target.cluster.bootstrap.servers": closed}
+		}}
+	other := source
+	other.Records, other.Waivers = 1, waivers{connectortest.Resume: "as in Java, the offset is always 0"}
+	return map[string]suites{"MirrorSource": {"default": source}, "MirrorCheckpoint": {"default": other},
+		"MirrorHeartbeat": {"default": other}}
 }
 
-func TestTopicLimits(t *testing.T) {
+func TestMirrorTopicLimits(t *testing.T) {
 	const internal = "mm2-*,a.checkpoints.*,"
-	config := newConfig(t)
+	config := mirrorConfig(t)
 	for _, row := range []struct {
 		plugin           int
 		allowed, refused string
@@ -75,7 +76,7 @@ func TestTopicLimits(t *testing.T) {
 		{2, "t", "topic heartbeats"},
 	} {
 		config[topiclimit.Setting], config["task.assigned.partitions"] = row.allowed, "t-0"
-		task := Plugins()[row.plugin].NewSourceTask()
+		task := mirror.Plugins()[row.plugin].NewSourceTask()
 		err := task.Start(t.Context(), connectortest.NewContext(t), config)
 		for polls := 0; err == nil && polls < 2; polls++ {
 			_, err = task.Poll(t.Context())
