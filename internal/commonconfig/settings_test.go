@@ -162,7 +162,7 @@ func TestValuesThatValidationRefuses(t *testing.T) {
 
 func TestConnectorOnlyLowersItsBuffer(t *testing.T) {
 	for text, want := range map[string]int64{"": 100, "0": 100, "-1": 100, "40 ": 40, "500": 100} {
-		if got := Parse(map[string]string{TaskBuffer: text}).Buffer(100); got != want {
+		if got := commonconfig.Parse(map[string]string{commonconfig.TaskBuffer: text}).Buffer(100); got != want {
 			t.Errorf("%q gives %d, want %d", text, got, want)
 		}
 	}
