@@ -51,7 +51,7 @@ func commands() []*command {
 			flags: waitFlags, run: changeState(running), showsErrors: true, complete: connectorNames},
 		{name: "stop", args: "NAME ...", help: "stop connectors and remove their tasks", least: 1, most: unlimited,
 			flags: waitFlags, run: changeState(stopped), showsErrors: true, complete: connectorNames},
-		{name: "delete", args: "NAME ...", help: "delete connectors; their offsets stay",
+		{name: "delete", args: "NAME ...", help: "delete connectors; their offsets stay by default",
 			least: 1, most: unlimited, flags: deleteFlags, run: remove, complete: connectorNames},
 		{name: "offsets",
 			args:  "NAME | set NAME TOPIC[/PARTITION]=WHERE ... | set NAME '{PARTITION}={OFFSET}' ... | reset NAME",

@@ -2,10 +2,12 @@ package manage
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -17,6 +19,9 @@ func deleteFlags(fs *pflag.FlagSet, c *call) {
 	yesFlag(fs, c)
 	fs.BoolVar(&c.cleanup, "cleanup", false,
 		"also drop a PostgreSQL capture's replication slot, and the publication that Troupe created for it")
+	fs.BoolVar(&c.resetOffsets, "reset-offsets", false,
+		"also reset the offsets, so that a new connector of this name starts from the beginning")
+	fs.DurationVar(&c.wait, "wait", 30*time.Second, "with --reset-offsets: wait up to `DURATION` for the tasks to stop")
 }
 
 func remove(ctx context.Context, c *call) error {
@@ -36,13 +41,7 @@ func deleteConnector(ctx context.Context, c *call, name string) error {
 	case listErr != nil && c.cleanup:
 		return fmt.Errorf("not deleted: %w", listErr)
 	}
-	question := "%s: delete it? Its offsets stay."
-	if len(left.Remainders) > 0 && c.cleanup {
-		question = "%s: delete it and drop its replication slot? It can then no longer continue from its offsets."
-	} else if len(left.Remainders) > 0 {
-		question += " So does its replication slot, unless you use --cleanup."
-	}
-	if ok, err := c.sure(question, name); err != nil || !ok {
+	if ok, err := c.sure(deleteQuestion(c, len(left.Remainders) > 0), name); err != nil || !ok {
 		return err
 	}
 	// The deletion comes last, so that a failed cleanup can be repeated with the stored credentials.
@@ -55,6 +54,11 @@ func deleteConnector(ctx context.Context, c *call, name string) error {
 			return fmt.Errorf("stopped, but not deleted: %w", err)
 		}
 	}
+	if c.resetOffsets {
+		if err := stopAndReset(ctx, c, name); err != nil {
+			return err
+		}
+	}
 	if err := c.do(ctx, http.MethodDelete, at(name), nil, nil); err != nil {
 		return err
 	}
@@ -65,9 +69,39 @@ func deleteConnector(ctx context.Context, c *call, name string) error {
 	for _, r := range left.Remainders {
 		fmt.Fprintf(c.Out, "  %s\n", c.filter.line(describeRemainder(r)))
 	}
-	if slices.ContainsFunc(left.Remainders, func(r capture.Remainder) bool { return r.Dropped }) {
+	if !c.resetOffsets && slices.ContainsFunc(left.Remainders, func(r capture.Remainder) bool { return r.Dropped }) {
 		fmt.Fprintln(c.Out, "  The offsets stay, so a new connector of this name needs snapshot.mode=when_needed.")
 	}
+	return nil
+}
+
+func deleteQuestion(c *call, hasSlot bool) string {
+	question := "%s: delete it? Its offsets stay."
+	if c.resetOffsets {
+		question = "%s: delete it and reset its offsets?"
+	}
+	switch {
+	case hasSlot && c.cleanup:
+		question += " Its replication slot is dropped, so it can no longer continue."
+	case hasSlot:
+		question += " Its replication slot stays, unless you use --cleanup."
+	}
+	return question
+}
+
+// stopAndReset waits for the stop first, because a stopping task stores its offsets once more.
+func stopAndReset(ctx context.Context, c *call, name string) error {
+	stop, err := beginState(ctx, c, name, stopped, stateRequests[stopped].done)
+	if err != nil {
+		return err
+	}
+	if await(ctx, c, stop) != nil { // await has printed the reason
+		return errors.New("not deleted, because it has not stopped")
+	}
+	if err := c.do(ctx, http.MethodDelete, at(name)+"/offsets", nil, nil); err != nil {
+		return fmt.Errorf("stopped, but not deleted: %w", err)
+	}
+	fmt.Fprintf(c.Out, "%s  offsets reset\n", name)
 	return nil
 }
 

@@ -82,6 +82,7 @@ type call struct {
 	failed, follow, yes, undo, cluster, nowait bool
 	replayed, replay, discard, cleanup         bool
 	recursive, offline, strict, unmask         bool
+	resetOffsets                               bool
 	newUser, level                             string
 	prune, unset                               []string
 }
