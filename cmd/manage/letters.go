@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/troupeio/troupe/cluster"
+	"github.com/troupeio/troupe/internal/commonconfig"
 )
 
 func letterFlags(fs *pflag.FlagSet, c *call) {
@@ -39,6 +40,13 @@ func letters(ctx context.Context, c *call) error {
 	found, _, err := c.findLetters(ctx, name, ids, c.replayed)
 	if err != nil {
 		return err
+	}
+	if len(found) > 0 && c.output == "table" {
+		var config map[string]string
+		if c.get(ctx, at(name)+"/config", &config) == nil && !commonconfig.Parse(config).DeadLetters.PreviewText {
+			fmt.Fprintf(c.Err, "Values are masked: letters as x, digits as 9. The connector's %s=text shows them.\n",
+				commonconfig.DeadLetterPreview)
+		}
 	}
 	return c.printLetters(found, c.replayed)
 }

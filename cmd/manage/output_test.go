@@ -100,3 +100,13 @@ func TestCureCommand(t *testing.T) {
 		}
 	}
 }
+
+func TestMaskedLettersAreExplained(t *testing.T) {
+	for config, want := range map[string]bool{`{}`: true, `{"errors.deadletterqueue.preview":"text"}`: false} {
+		n := &fakeNode{responses: map[string]string{"GET /connectors/a/config": config,
+			"GET /connectors/a/dlq": `{"letters":[{"value":"99"}]}`}}
+		if out := n.expect(t, "dlq a", 0, "99"); strings.Contains(out, "masked") != want {
+			t.Errorf("with %s, troupe dlq prints:\n%s", config, out)
+		}
+	}
+}
