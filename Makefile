@@ -18,7 +18,7 @@ export CGO_ENABLED := 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false
 
 # The parts of `make proofs`, the shorter ones first.
-PROOFS := cross examples bench-quick golden-smt golden-debezium golden-converters databases keycloak packages seeds races bounds older-kafka partitions \
+PROOFS := cross examples guides bench-quick golden-smt golden-debezium golden-converters databases keycloak packages seeds races bounds older-kafka partitions \
   cdc-faults cdc-takeover cdc-large cdc-kills cdc-migrations verify s3-faults search-faults mirror-faults mongodb upgrade copy-applications storms kills pipeline brokers copies once-kills plugin-kills plugins chains iceberg fuzz chaos-cluster chaos
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 
@@ -93,7 +93,7 @@ races:
 
 # The end-to-end tests in their long forms, with their bounds on wall time.
 bounds: build
-	$(PROOF) -skip '^Test(DatabaseCopiesLong|UnfriendlyServers|PluginKillsLong|ChainsBeside.*|Iceberg|Keycloak|Published.*)$$' $$($(GO) list ./cmd/e2e/... | grep -v -e /proofs -e /packages -e /s3 -e /search -e /mirror -e /cdc)
+	$(PROOF) -skip '^Test(DatabaseCopiesLong|UnfriendlyServers|PluginKillsLong|ChainsBeside.*|Iceberg|Keycloak|Published.*)$$' $$($(GO) list ./cmd/e2e/... | grep -v -e /guides -e /proofs -e /packages -e /s3 -e /search -e /mirror -e /cdc)
 
 # The network between real nodes is cut, delayed and made lossy. Needs root.
 partitions: build
@@ -164,6 +164,11 @@ cdc-large: build
 # ONLY=Memory selects tests.
 s3-faults: build
 	TROUPE_BACKUP_KILLS=$${KILLS:-20} $(PROOF) -v -run '$(ONLY)' ./cmd/e2e/s3
+
+# The commands of each page in docs/guides, as they are written. ONLY=Cluster selects a test.
+guides: build servers
+	@scripts/test-deps.sh jaeger
+	$(PROOF) -v -run '^TestGuide$(ONLY)' ./cmd/e2e/...
 
 # The example scripts copy a table or a topic, and compare or count the copy.
 examples:

@@ -18,11 +18,12 @@
 #   iproute2     the command ip, for network namespaces
 #   python       the Python modules that cross-check the converters and read Avro, Parquet and Iceberg
 #   node         Node.js and npm, for the JavaScript clients of the schema registry
-#   clients      kcat and sqlite3, which the quick start uses
+#   clients      kcat, sqlite3, curl, jq and openssl, which the quick start and the guides use
 #   mongodb      MongoDB from conda-forge
 #   iceberg      the jars of Apache Iceberg's REST catalog, reader and sink, with JDK 17 and Maven
 #   postgresql-18  PostgreSQL 18 from conda-forge, for the proofs
 #   elasticsearch  Elasticsearch from Maven Central, with JDK 17 and Maven, for the proofs
+#   jaeger       Jaeger, built from its Go module, for the proofs
 #   older-kafka  the brokers of Apache Kafka 3.9 and 2.8, for the proofs
 #   older-mysql  MySQL 5.7 and 8.0.21 from conda-forge, for the proofs
 #   dist         the tools of make dist: JDK 17, Maven, umoci and zip
@@ -41,6 +42,7 @@ vault_version=1.21.4
 seaweedfs_version=4.18       # as in internal/testrig/s3test
 opensearch_version=3.5.0     # as in internal/testrig/searchtest
 elasticsearch_version=8.15.3 # as in internal/testrig/searchtest
+jaeger_version=1.42.0        # as in cmd/e2e/guides
 older_kafka_versions=(3.9.1 2.8.2) # as in internal/testrig/kafkatest
 older_mysql_packages=(mysql=5.7 mysql-server=8.0.21) # as in connectors/mysqlcdc/older_test.go
 python_modules=(fastavro==1.12.1 jsonschema==4.25.1 protobuf==6.33.0
@@ -51,6 +53,7 @@ cache="${TROUPE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/troupe}"
 venv="$cache/python"
 validator_dir="$cache/kubernetes-validate"
 mongodb_dir="$cache/mongodb-$mongodb_version"
+jaeger_dir="$cache/jaeger-$jaeger_version"
 vault_dir="$cache/vault-$vault_version"
 seaweedfs_dir="$cache/seaweedfs-$seaweedfs_version"
 servers=$cache
@@ -64,7 +67,7 @@ elasticsearch_dir="$servers/elasticsearch-$elasticsearch_version"
 all=(kafka postgresql postgresql-17 pgbouncer mariadb mysql vault seaweedfs opensearch chromium nginx iproute2 python
   node clients mongodb iceberg)
 [ $# -gt 0 ] || set -- "${all[@]}"
-all+=(postgresql-18 elasticsearch older-kafka older-mysql dist packages gate)
+all+=(postgresql-18 elasticsearch jaeger older-kafka older-mysql dist packages gate)
 for part; do
   if [[ " ${all[*]} " != *" $part "* ]]; then
     echo "test-deps: unknown part $part; the parts are: ${all[*]}" >&2
@@ -124,6 +127,9 @@ missing_packages() {
     clients)
       have kcat || echo kcat
       have sqlite3 || echo sqlite3
+      have curl || echo curl
+      have jq || echo jq
+      have openssl || echo openssl
       ;;
     dist)
       missing_packages kafka
@@ -210,6 +216,14 @@ install_elasticsearch() (
     touch "$elasticsearch_dir/.complete"
 )
 
+# The Jaeger of conda-forge predates OTLP, and go install refuses a module with replace directives.
+install_jaeger() (
+  echo "Building Jaeger $jaeger_version into $jaeger_dir"
+  module="github.com/jaegertracing/jaeger@v$jaeger_version"
+  mkdir -p "$jaeger_dir" && cd "$jaeger_dir" && go mod download "$module" &&
+    go build -C "$(go env GOMODCACHE)/$module" -o "$PWD/all-in-one" ./cmd/all-in-one && touch .complete
+)
+
 install_venv() {
   echo "Installing ${python_modules[*]} into $venv"
   python3 -m venv --clear "$venv" &&
@@ -289,6 +303,7 @@ for part; do
   elasticsearch)
     [ -e "$elasticsearch_dir/.complete" ] || install_elasticsearch || report "could not fetch Elasticsearch"
     ;;
+  jaeger) [ -e "$jaeger_dir/.complete" ] || install_jaeger || report "could not build Jaeger" ;;
   python) have_venv || install_venv || report "could not install the Python modules ${python_modules[*]}" ;;
   esac
 done
