@@ -3833,6 +3833,10 @@ components:
         attributes:
           type: object
           additionalProperties: true
+        durations:
+          type: object
+          description: The readable form, such as 31s, of each attribute that is a duration in nanoseconds.
+          additionalProperties: {type: string}
     Health:
       type: object
       required:

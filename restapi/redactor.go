@@ -291,7 +291,7 @@ func (v *redactor) logLine(l *telemetry.LogLine) bool {
 		if fromJVM || l.Task != nil && l.Level != slog.LevelInfo.String() {
 			l.Message = withheld
 		}
-		l.Attributes = nil
+		l.Attributes, l.Durations = nil, nil
 	}
 	l.Message = v.withoutSecrets(l.Connector, l.Message)
 	for key, value := range l.Attributes {

@@ -105,14 +105,7 @@ func NewLogs(w io.Writer, json bool, level slog.Level) *Logs {
 	if json {
 		h = slog.NewJSONHandler(w, opts)
 	}
-	// People read the lines in memory, and JSON would have a duration in nanoseconds.
-	readable := &slog.HandlerOptions{Level: levelAll, ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {
-		if a.Value.Kind() == slog.KindDuration {
-			a.Value = slog.StringValue(a.Value.String())
-		}
-		return opts.ReplaceAttr(groups, a)
-	}}
-	l.base, l.memory = h, slog.NewJSONHandler(&l.recent, readable)
+	l.base, l.memory = h, l.recent.handler(*opts)
 	return l
 }
 

@@ -2,6 +2,8 @@ package telemetry
 
 import (
 	"bytes"
+	"encoding/json"
+	"io"
 	"log/slog"
 	"strings"
 	"testing"
@@ -32,5 +34,16 @@ func TestLevelOfAConnector(t *testing.T) {
 	}
 	if all := logs.Recent(kept[0].At, "", ""); len(all) != 1 || all[0].Level != "WARN" {
 		t.Errorf("after that %+v", all)
+	}
+}
+
+func TestKeptDurationsStayNumbers(t *testing.T) {
+	logs := NewLogs(io.Discard, false, slog.LevelInfo)
+	logs.Logger("a").With("limit", time.Minute).Info("slow", "waited", 31*time.Second, "rows", 2)
+	got, err := json.Marshal(logs.Recent(time.Time{}, "", ""))
+	const want = `"attributes":{"limit":60000000000,"rows":2,"waited":31000000000},` +
+		`"durations":{"limit":"1m0s","waited":"31s"}`
+	if err != nil || !strings.Contains(string(got), want) {
+		t.Errorf("got %s, %v; want %s", got, err, want)
 	}
 }

@@ -18,6 +18,21 @@ type recent struct {
 // keptLog is how many bytes of the log are kept.
 const keptLog = 2 << 20
 
+// durationMember is the only member of the object that stands for a duration in a kept line.
+const durationMember = "$nanoseconds"
+
+// handler returns the handler that writes to r. It marks durations, which are otherwise plain numbers in JSON.
+func (r *recent) handler(opts slog.HandlerOptions) slog.Handler {
+	replace := opts.ReplaceAttr
+	opts.ReplaceAttr = func(groups []string, a slog.Attr) slog.Attr {
+		if a.Value.Kind() == slog.KindDuration && len(groups) == 0 {
+			return slog.Group(a.Key, durationMember, a.Value.Duration().Nanoseconds())
+		}
+		return replace(groups, a)
+	}
+	return slog.NewJSONHandler(r, &opts)
+}
+
 // Write implements [io.Writer]; a handler writes a line at a time.
 func (r *recent) Write(line []byte) (int, error) {
 	r.mu.Lock()
@@ -42,6 +57,8 @@ type LogLine struct {
 	Trace      string         `json:"trace,omitempty"`
 	Message    string         `json:"message"`
 	Attributes map[string]any `json:"attributes,omitempty"`
+	// Durations has the readable form, such as "31s", of each attribute that is a duration in nanoseconds.
+	Durations map[string]string `json:"durations,omitempty"`
 }
 
 // Recent returns what was logged after a time, from a level on; of one connector, or with "" of
@@ -81,6 +98,15 @@ func lineOf(m map[string]any) LogLine {
 		task := int(n)
 		l.Task = &task
 		delete(m, "task")
+	}
+	for key, value := range m {
+		object, _ := value.(map[string]any)
+		if nanoseconds, ok := object[durationMember].(float64); ok {
+			if l.Durations == nil {
+				l.Durations = make(map[string]string)
+			}
+			m[key], l.Durations[key] = nanoseconds, time.Duration(nanoseconds).String()
+		}
 	}
 	if len(m) > 0 {
 		l.Attributes = m

@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -103,7 +104,7 @@ func (c *call) write(l *telemetry.LogLine) {
 	}
 	line := strings.Join(strings.Fields(fmt.Sprintf("%s %s %s %-5s", c.clock(l.At), l.Node, who, l.Level)), " ") + "  " + l.Message
 	for _, k := range slices.Sorted(maps.Keys(l.Attributes)) {
-		line += fmt.Sprintf("  %s=%v", k, l.Attributes[k])
+		line += "  " + k + "=" + cmp.Or(l.Durations[k], fmt.Sprint(l.Attributes[k]))
 	}
 	if l.Trace != "" {
 		line += "  trace=" + l.Trace

@@ -404,6 +404,7 @@ export interface LogLine {
   task?: number;
   message: string;
   attributes?: Record<string, unknown>;
+  durations?: Record<string, string>;
 }
 
 export interface Plugin {

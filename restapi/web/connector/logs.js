@@ -21,8 +21,8 @@ const levels = [
 const levelTones = { FATAL: "bad", ERROR: "bad", WARN: "warn" };
 
 /** @param {LogLine} line */
-const attributesOf = ({ attributes = {} }) =>
-  Object.entries(attributes)
+const attributesOf = ({ attributes, durations }) =>
+  Object.entries({ ...attributes, ...durations })
     .map(([key, value]) => `${key}=${typeof value === "string" ? value : JSON.stringify(value)}`)
     .join(" ");
 
