@@ -120,7 +120,8 @@ func TestDiff(t *testing.T) {
 	long := strings.Repeat("x", 100)
 	n := nodeWith("a", "other", "team/old")
 	n.responses["GET /connectors/a/config"] = `{"connector.class":"C","pin":"1111","query":"` + long + `1",
-		"url":"jdbc:postgresql://db/s?password=old-sesame","db.password":"old-sesame2"}`
+		"url":"jdbc:postgresql://db/s?password=old-sesame","db.password":"old-sesame2",
+		"http.url":"https://hooks.example/sesame3?code=sesame4","http.headers.additional":"Cookie:sesame5"}`
 	n.responses["PUT /connector-plugins/C/config/validate"] = `{"configs":[{"definition":{"name":"pin","type":"PASSWORD"}}]}`
 	n.responses["POST /config/check"] = `{"warnings":[{"setting":"query","message":"query is odd"}]}`
 	n.stdin = connectorFile("a") + "pin: 2222\nquery: " + long + "2\nurl: jdbc:postgresql://db/s?password=new-sesame\n"

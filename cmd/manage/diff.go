@@ -127,7 +127,7 @@ func settingChanges(old, new map[string]string, passwords map[string]bool) (line
 			if !ok {
 				return "(none)"
 			}
-			value = redact.Value(key, value, passwords[key])
+			value = redact.ForEditor(passwords).Value(key, value)
 			if value == "" || value != strings.TrimSpace(value) || value != redact.Printable(value) {
 				return fmt.Sprintf("%q", value)
 			}

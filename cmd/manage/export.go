@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"slices"
@@ -57,7 +58,7 @@ func export(ctx context.Context, c *call, file string) error {
 		if k.Findings = savedFindings(diagnosed[name]); k.State == running {
 			active++
 		}
-		if len(redact.Secrets(k.Config, nil)) > 0 {
+		if !maps.Equal(k.Config, redact.ForEditor(nil).Config(k.Config)) {
 			withSecrets++
 		}
 		b.Connectors = append(b.Connectors, k)

@@ -75,7 +75,7 @@ func history(ctx context.Context, c *call) error {
 	}
 	t = &table{head: []string{"SETTING", "VALUE"}, values: r, names: slices.Sorted(maps.Keys(r.Config))}
 	for _, key := range t.names {
-		t.add(redact.Name(key), r.Config[key])
+		t.add(key, r.Config[key])
 	}
 	return c.print(t)
 }
@@ -114,7 +114,7 @@ func maskRevisions(ctx context.Context, c *call, revisions []restapi.Revision) {
 			// Without a topic, the validation of a sink fails before it returns the definitions.
 			byClass[class] = c.passwords(ctx, map[string]string{"connector.class": class, "topics": "any"})
 		}
-		revisions[i].Config = redact.Config(r.Config, byClass[class])
+		revisions[i].Config = redact.ForEditor(byClass[class]).Config(r.Config)
 	}
 }
 

@@ -28,7 +28,26 @@ type Mask struct {
 	// OffsetMembers are the members of the connector's offsets that hold no record data.
 	OffsetMembers []string
 
-	secrets []string // nil until the first text needs them
+	forEditor bool
+	secrets   []string // nil until the first text needs them
+}
+
+// ForEditor returns the mask for the screens and CI logs of a user who may read the secrets. To keep a change
+// reviewable, it also shows undeclared settings, content types, and the database and options in a database's URL.
+// passwords holds the settings of type PASSWORD, and may be nil.
+func ForEditor(passwords map[string]bool) *Mask {
+	return &Mask{forEditor: true, Classify: func(name string) Class {
+		if passwords[name] {
+			return Password
+		}
+		return Plain
+	}}
+}
+
+// Value returns the visible form of a setting's value.
+func (m *Mask) Value(name, value string) string {
+	shown, _ := m.value(name, value)
+	return shown
 }
 
 func (m *Mask) class(name string) Class {
@@ -48,8 +67,12 @@ func (m *Mask) value(name, value string) (shown string, suspects []string) {
 		return value, nil
 	case m.class(name) != Plain:
 		return Hidden, []string{value}
+	case m.forEditor && strings.HasSuffix(name, ".content.type"):
+		return value, nil
 	case holdsHeaders(name, value):
 		return hideHeaders(value)
+	case m.forEditor:
+		return cutWebURLs(Text(value)), nil
 	}
 	_, suspects = cutURL(name, value)
 	shown, _ = cutURL(name, Text(value))
@@ -68,7 +91,7 @@ func (m *Mask) Config(config map[string]string) map[string]string {
 		if uses[shown]++; uses[shown] > 1 {
 			shown += "." + strconv.Itoa(uses[shown])
 		}
-		out[shown], _ = m.value(name, config[name])
+		out[shown] = m.Value(name, config[name])
 	}
 	return out
 }

@@ -1,7 +1,7 @@
-// Package redact hides secrets and control characters in text that people read. A [Mask] serves readers who must not
-// learn secrets, and shows only values that are known to be safe. [Value] and [Text] hide recognizable secrets from the
-// screens of users who may read them. The web UI has a copy of those two, which its tests check against
-// testdata/values.json.
+// Package redact hides secrets and control characters in text that people read. A [Mask] decides how a configuration
+// is displayed. The web UI has a copy of [ForEditor] for unsaved forms, which its tests check against
+// testdata/values.json. [Value] and [Text] hide only recognizable secrets, in output that must stay usable, such as a
+// suggested command.
 package redact
 
 import (

@@ -1,6 +1,7 @@
 package redact
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"os"
@@ -14,6 +15,7 @@ func TestValue(t *testing.T) {
 	}
 	var rows []struct {
 		Key, Value, Want string
+		Shown            string // by ForEditor, if it differs from Want
 		Password         bool
 	}
 	if err := json.Unmarshal(text, &rows); err != nil || len(rows) == 0 {
@@ -23,6 +25,10 @@ func TestValue(t *testing.T) {
 		got := Value(row.Key, row.Value, row.Password)
 		if got != row.Want {
 			t.Errorf("%s=%s\n got %s\nwant %s", row.Key, row.Value, got, row.Want)
+		}
+		shown := ForEditor(map[string]bool{row.Key: row.Password}).Value(row.Key, row.Value)
+		if want := cmp.Or(row.Shown, row.Want); shown != want {
+			t.Errorf("an editor sees %s=%s, want %s", row.Key, shown, want)
 		}
 		if again := Value(row.Key, got, row.Password); again != got {
 			t.Errorf("masking %s again gives %s", got, again)

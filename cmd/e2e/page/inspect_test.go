@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -87,7 +88,7 @@ func masksLikeTheServer(t *testing.T, b *browsertest.Browser) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var vectors []struct{ Key, Value, Want string }
+	var vectors []struct{ Key, Value, Want, Shown string }
 	if err := json.Unmarshal(text, &vectors); err != nil || len(vectors) == 0 {
 		t.Fatalf("%d vectors: %v", len(vectors), err)
 	}
@@ -95,8 +96,8 @@ func masksLikeTheServer(t *testing.T, b *browsertest.Browser) {
 	b.Eval(`import(location.pathname + 'common/secrets.js').then(({masked}) => `+string(text)+
 		`.map(v => masked(v.key, v.value, v.password)))`, &got)
 	for i, v := range vectors {
-		if got[i] != v.Want {
-			t.Errorf("%s=%s is shown as %q, want %q", v.Key, v.Value, got[i], v.Want)
+		if want := cmp.Or(v.Shown, v.Want); got[i] != want {
+			t.Errorf("%s=%s is shown as %q, want %q", v.Key, v.Value, got[i], want)
 		}
 	}
 }

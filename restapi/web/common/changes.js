@@ -4,7 +4,7 @@
 /** @import { Children } from "./html.js" */
 import { lookUp } from "./collections.js";
 import { html } from "./html.js";
-import { masked } from "./secrets.js";
+import { masked, maskedName } from "./secrets.js";
 import { Table } from "./table.js";
 
 /** @typedef {{ key: string, from?: string, to?: string }} Change */
@@ -34,7 +34,7 @@ export function ChangesTable({ changes, mask = masked }) {
   const show = (tag, key, value) => value !== undefined && html`<${tag}>${mask(key, value)}<//>`;
   /** @type {Column<Change>[]} */
   const columns = [
-    { title: "Setting", cell: ({ key }) => html`<code>${breakAtDots(key)}</code>` },
+    { title: "Setting", cell: ({ key }) => html`<code>${breakAtDots(maskedName(key))}</code>` },
     { title: "Change", cell: ({ key, from, to }) => [show("del", key, from), show("ins", key, to)] },
   ];
   return html`<div class="changes"><${Table} columns=${columns} rows=${changes} empty="No changes" /></div>`;

@@ -1,4 +1,4 @@
-// Masks secrets in configurations. This is a copy of the rule in internal/redact, and a test compares the two.
+// Masks secrets in configurations. This is a copy of ForEditor in internal/redact, and a test compares the two.
 
 export const hidden = "[hidden]";
 
@@ -33,6 +33,33 @@ const isPublic = (value) => value === "" || value === hidden || providerReferenc
 const hideMatch = (match, before, secret) =>
   isPublic(secret) ? match : before + hidden + match.slice(before.length + secret.length);
 
+const host = String.raw`(?:[\w.-]+|\[[0-9a-f:.]+\])(?::\d+)?`;
+const webURL = /https?:\/\/[^\s"<>]*[^\s"<>.,:;)']/gi;
+const bareURLs = new RegExp(String.raw`^(?:\w+://${host}/?(?:,|$))+$`, "i");
+const urlParts = new RegExp(`^(.*?://)(?:([^?;=]*|[^/?;]*)@)?((?:${host},?)*[/?;#]?)(.*)$`, "i");
+const headerValue = /http.*[._]headers?[._]|\.value\.literal$/i;
+const salt = /((?:with[._-]?|hash\.[\w./-]*?\.)salt[._-]).+/is;
+
+/**
+ * Hides the login of a URL, and everything after its host.
+ * @param {string} url
+ */
+function cutURL(url) {
+  if (bareURLs.test(url)) return url;
+  const [, scheme, login = "", hosts, rest] = urlParts.exec(url) ?? [];
+  if (login.includes("/")) return scheme + hidden;
+  return scheme + (login && `${hidden}@`) + hosts + (rest && hidden);
+}
+
+/** @param {string} header */
+const hideHeader = (header) => (/^\s*[\w.-]+\s*:/.exec(header)?.[0] ?? "") + hidden;
+
+/**
+ * Returns the name of a setting without its salt.
+ * @param {string} key
+ */
+export const maskedName = (key) => key.replace(salt, `$1${hidden}`);
+
 /**
  * Returns the value of a setting without its secrets.
  * @param {string} key
@@ -42,5 +69,10 @@ const hideMatch = (match, before, secret) =>
 export function masked(key, value, isPassword) {
   if (isPublic(value)) return value;
   if (isPassword || secretKey.test(key)) return hidden;
-  return embeddedSecrets.reduce((text, pattern) => text.replace(pattern, hideMatch), value);
+  if (key.endsWith(".content.type")) return value;
+  if (headerValue.test(key) || (/header/i.test(key) && /[:=]/.test(value))) {
+    return value.split(",").map(hideHeader).join(",");
+  }
+  const shown = embeddedSecrets.reduce((text, pattern) => text.replace(pattern, hideMatch), value);
+  return shown.replace(webURL, cutURL);
 }

@@ -4,7 +4,7 @@ import { useApp } from "../api/state.js";
 import { html } from "../common/html.js";
 import { Panel } from "../common/layout.js";
 import { settingHref } from "../common/router.js";
-import { masked } from "../common/secrets.js";
+import { masked, maskedName } from "../common/secrets.js";
 import { Table } from "../common/table.js";
 import { useState } from "../vendor/hooks.js";
 
@@ -15,9 +15,14 @@ import { useState } from "../vendor/hooks.js";
 export function SettingsTab({ connector: { name, config } }) {
   const mayEdit = useApp().may("editor", name);
   const [revealed, setRevealed] = useState(false);
+  /** @param {string} key */
+  const label = (key) => (revealed ? key : maskedName(key));
   /** @type {Column<string>[]} */
   const columns = [
-    { title: "Setting", cell: (key) => (mayEdit ? html`<a href=${settingHref(name, key)}>${key}</a>` : key) },
+    {
+      title: "Setting",
+      cell: (key) => (mayEdit ? html`<a href=${settingHref(name, key)}>${label(key)}</a>` : key),
+    },
     {
       title: "Value",
       class: "wide",
