@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"os"
 	"strings"
@@ -64,9 +65,10 @@ type vaultSession struct {
 	loginPath string                // the API path of the login
 	login     map[string]credential // the members of the login request
 
-	token   chan vaultToken // capacity 1; the receiver may replace the token
-	changed chan struct{}   // capacity 1; wakes maintain
-	refused refusedLogin    // owned by the receiver of token
+	token   chan vaultToken   // capacity 1; the receiver may replace the token
+	changed chan struct{}     // capacity 1; wakes maintain
+	refused refusedLogin      // owned by the receiver of token
+	worked  map[string]string // the last accepted login; owned by the receiver of token
 }
 
 func newVaultSession(p params, client *vaultClient, log *slog.Logger) (*vaultSession, error) {
@@ -167,7 +169,7 @@ func (s *vaultSession) logIn(ctx context.Context) (vaultToken, error) {
 	}
 	r, err := s.client.call(ctx, s.loginPath, "", body)
 	if _, isAppRole := body["role_id"]; isAppRole && statusOf(err) != 0 {
-		s.refused = refuseLogin(body, fmt.Errorf("logging in at %s: %w", s.loginPath, err))
+		s.refused = refuseLogin(body, maps.Equal(body, s.worked), fmt.Errorf("logging in at %s: %w", s.loginPath, err))
 		return vaultToken{}, s.refused.err
 	}
 	if err == nil && r.Auth.Token == "" {
@@ -178,6 +180,7 @@ func (s *vaultSession) logIn(ctx context.Context) (vaultToken, error) {
 	if err != nil {
 		return vaultToken{}, fmt.Errorf("logging in at %s: %w", s.loginPath, err)
 	}
+	s.worked = body
 	return leased(r.Auth.Token, r), nil
 }
 

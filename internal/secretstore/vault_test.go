@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -109,6 +110,32 @@ func TestVault(t *testing.T) {
 		}
 		refused.until = time.Now()
 		wantValue(t, p, password, "s3cret-2")
+	})
+	t.Run("six nodes share an expired secret id", func(t *testing.T) {
+		server.Call("sys/auth/six", object{"type": "approle"})
+		server.Call("sys/auth/six/tune", object{"user_lockout_config": object{"lockout_threshold": "7"}})
+		server.Call("auth/six/role/nodes", object{"token_policies": "orders", "role_id": "six", "secret_id_num_uses": 6})
+		issue := func() string {
+			id := server.Call("auth/six/role/nodes/secret-id", object{}).Data["secret_id"].(string)
+			return writeFile(t, filepath.Join(dir, "six"), id)
+		}
+		var nodes []*vault
+		for file := issue(); len(nodes) < 6; {
+			p := openVault(t, "auth.method", "approle", "auth.mount", "six", "role.id", "six", "secret.id.file", file)
+			nodes = append(nodes, p.store.(*vault))
+		}
+		logIn := func(want string) {
+			for i, node := range nodes {
+				if _, err := node.logIn(t.Context()); !strings.Contains(fmt.Sprint(err), want) {
+					t.Fatalf("node %d: got %v, want %s", i, err, want)
+				}
+			}
+		}
+		logIn("<nil>")
+		logIn("before the worker restarts")
+		logIn("before the worker restarts")
+		issue()
+		logIn("<nil>")
 	})
 	t.Run("renewal", func(t *testing.T) {
 		token := newToken("1h")
