@@ -29,15 +29,17 @@ type redaction struct {
 // redactor redacts one response. redactor.go has a method for each type of response.
 type redactor struct {
 	*redaction
-	r     *request
-	ctx   context.Context //nolint:containedctx // the request's; its reads of configurations do not wait for Kafka
-	masks map[string]*redact.Mask
+	r       *request
+	ctx     context.Context //nolint:containedctx // the request's; its reads of configurations do not wait for Kafka
+	masks   map[string]*redact.Mask
+	covered map[string]bool // whether the user's topic patterns cover a connector
 }
 
 func (rd *redaction) of(r *request) *redactor {
 	ctx := cluster.WithOneRead(r.Context())
 	cluster.ClaimRead(ctx)
-	return &redactor{redaction: rd, r: r, ctx: ctx, masks: make(map[string]*redact.Mask)}
+	return &redactor{redaction: rd, r: r, ctx: ctx, masks: make(map[string]*redact.Mask),
+		covered: make(map[string]bool)}
 }
 
 // restricts reports whether the user may lack the right to see a part of the response.
@@ -171,6 +173,20 @@ func (v *redactor) stored(connector string) map[string]string {
 	return config
 }
 
+// seesRecords reports whether the user may read the errors and log lines that can quote a connector's records. An
+// editor always may, because the connector's passwords give access to the same data.
+func (v *redactor) seesRecords(connector string) bool {
+	if !v.r.may(access.Operator, connector) {
+		return false
+	}
+	if _, known := v.covered[connector]; !known {
+		ctx, cancel := context.WithTimeout(v.ctx, healthTimeout)
+		defer cancel()
+		v.covered[connector] = v.r.may(access.Editor, connector) || checkCovered(ctx, v.herder, connector) == nil
+	}
+	return v.covered[connector]
+}
+
 // exceptionClass matches the class at the start of a trace.
 var exceptionClass = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`^(?:[a-z][a-z0-9_]*\.)+[A-Z][\w$]*(?:Exception|Error): `)
@@ -180,7 +196,7 @@ var exceptionClass = sync.OnceValue(func() *regexp.Regexp {
 // recognized, so viewers get only the kind of the text.
 func (v *redactor) errorText(connector, text string) string {
 	switch {
-	case text == "" || v.r.may(access.Operator, connector):
+	case text == "" || v.seesRecords(connector):
 		return v.withoutSecrets(connector, text)
 	case strings.HasPrefix(text, cluster.WaitingPrefix):
 		return cluster.WaitingPrefix + withheld

@@ -155,7 +155,7 @@ func (v *redactor) report(connector string, t *cluster.TaskReport) {
 func (v *redactor) failure(connector string, f *cluster.FailureReport) {
 	f.Message, f.Record = v.errorText(connector, f.Message), v.withoutSecrets(connector, f.Record)
 	f.Setting = v.settingName(connector, f.Setting)
-	if !v.r.may(access.Operator, connector) {
+	if !v.seesRecords(connector) {
 		f.Sample = ""
 	}
 	v.cures(connector, f.Advice.Cures)
@@ -164,7 +164,7 @@ func (v *redactor) failure(connector string, f *cluster.FailureReport) {
 // explanation shows the errors of the connector instance to viewers, as status does.
 func (v *redactor) explanation(e *cluster.Explanation) {
 	ofTask := func(r *cluster.Reason) bool { return r.Task != nil || r.Of != nil }
-	if !v.r.may(access.Operator, e.Name) {
+	if !v.seesRecords(e.Name) {
 		if len(e.Reasons) == 0 || ofTask(&e.Reasons[0]) {
 			withholdQuote(&e.Summary, &e.Quoted, e.Cause)
 		}
@@ -285,7 +285,7 @@ func (v *redactor) logLine(l *telemetry.LogLine) bool {
 	if l.Connector == "" || !v.sees(l.Connector) {
 		return false
 	}
-	if !v.r.may(access.Operator, l.Connector) {
+	if !v.seesRecords(l.Connector) {
 		fromJVM := l.Attributes["thread"] != nil || l.Attributes["jvm"] != nil
 		// Troupe reports the progress of a task at INFO, with its values in attributes. Other levels quote errors.
 		if fromJVM || l.Task != nil && l.Level != slog.LevelInfo.String() {

@@ -159,24 +159,28 @@ func (g *configGuard) checkUpgraded(ctx context.Context, name string, isStored b
 
 // withinTopics guards the routes that show or move a connector's records.
 func (g *configGuard) withinTopics(next handler) handler {
-	return g.checking(next, func(ctx context.Context, p *access.Principal, r *request) error {
-		name := r.vars["connector"]
-		limit := p.TopicLimit(access.Operator, name)
-		if !limit.Active() {
-			return nil
-		}
-		api, err := g.herder(ctx)
-		if err != nil {
-			return err
-		}
-		info, err := api.Connector(ctx, name)
-		if err != nil || limit.Covers(info.Config, connectors.Kind(info.Type)) {
-			return err
-		}
-		return cluster.Errorf(http.StatusForbidden, "Connector %s may use topics outside the topic patterns of the "+
-			"role %s (%s). An admin can limit it with the setting %s", name, limit.Role,
-			strings.Join(limit.Patterns, ","), topiclimit.Setting)
+	return g.checking(next, func(ctx context.Context, _ *access.Principal, r *request) error {
+		return checkCovered(ctx, g.herder, r.vars["connector"])
 	})
+}
+
+// checkCovered returns a 403 if a connector may use topics outside the patterns that the user has as its operator.
+func checkCovered(ctx context.Context, herder func(context.Context) (cluster.API, error), name string) error {
+	limit := principalOf(ctx).TopicLimit(access.Operator, name)
+	if !limit.Active() {
+		return nil
+	}
+	api, err := herder(ctx)
+	if err != nil {
+		return err
+	}
+	info, err := api.Connector(ctx, name)
+	if err != nil || limit.Covers(info.Config, connectors.Kind(info.Type)) {
+		return err
+	}
+	return cluster.Errorf(http.StatusForbidden, "Connector %s may use topics outside the topic patterns of the "+
+		"role %s (%s). An admin can limit it with the setting %s", name, limit.Role,
+		strings.Join(limit.Patterns, ","), topiclimit.Setting)
 }
 
 // patched returns the result of a patch, in which nil removes a setting.

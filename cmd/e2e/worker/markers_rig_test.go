@@ -22,7 +22,7 @@ import (
 )
 
 // markedWorker is a worker with roles, spans and an audit log, whose connectors have markers. Each role has a user of
-// its name. All but the admin are limited to the connectors and topics team-*.
+// its name. All but the admin and onCall are limited to the connectors and topics team-*.
 type markedWorker struct {
 	*harness.Worker // sends its requests as the admin
 
@@ -47,7 +47,9 @@ func startMarked(t *testing.T) *markedWorker {
 	users := filepath.Join(m.dir, "users.yaml")
 	for role := range forbiddenMarkers {
 		args := []string{"--role", role}
-		if role != "admin" {
+		if role == onCall {
+			args = []string{"--role", "operator", "--topics", "team-*"}
+		} else if role != "admin" {
 			args = append(args, "--connectors", "team-*", "--topics", "team-*")
 		}
 		m.logins[role] = harness.AddUser(t, users, role, args...)

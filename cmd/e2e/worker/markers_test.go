@@ -31,7 +31,11 @@ var allMarkers = []string{secretMarker, recordMarker, foreignMarker}
 // forbiddenMarkers lists the markers that each role must never see.
 var forbiddenMarkers = map[string][]string{
 	"viewer": allMarkers, "operator": {secretMarker, foreignMarker}, "editor": {foreignMarker}, "admin": nil,
+	onCall: {secretMarker, foreignMarker},
 }
+
+// onCall is an operator of all connectors, whom only topic patterns limit.
+const onCall = "oncall"
 
 // TestMarkers plants markers in settings and records, reads every route as each role, and searches the responses, the
 // logs and the spans. It takes the plugins from the worker and the routes from its OpenAPI document.
