@@ -21,12 +21,15 @@ func (a *copyAPI) plan(w http.ResponseWriter, r *request) {
 	a.serve(w, r, cluster.Copier.Plan)
 }
 
-// start handles POST /copies. The audit record gets the response, which has both configurations and no secret.
+// start handles POST /copies. The audit record gets both configurations, masked as for a viewer.
 func (a *copyAPI) start(w http.ResponseWriter, r *request) {
 	response := &heldResponse{ResponseWriter: w}
 	a.serve(response, r, cluster.Copier.Start)
 	var plan cluster.CopyPlan
 	if response.status == http.StatusOK && DecodeJSON(response.body.Bytes(), &plan) == nil {
+		for i, config := range plan.Connectors {
+			plan.Connectors[i] = a.guard.plugins.Mask(r.Context(), config).Config(config)
+		}
 		if body := encode(map[string]any{"connectors": plan.Connectors}); len(body) <= maxAuditBody {
 			note(r.Request, func(s *about) { s.body = body })
 		}

@@ -18,7 +18,8 @@ func TestCopyWithinTopicPatterns(t *testing.T) {
 	name, users := harness.Unique("shop"), filepath.Join(t.TempDir(), "users.yaml")
 	pattern := name + ".public.orders*"
 	login := harness.AddUser(t, users, "ben", "--role", "editor:"+name+"-*", "--topics", pattern)
-	c := harness.NewCluster(t, 2, "rest.users.file", users)
+	audit := filepath.Join(t.TempDir(), "audit.log")
+	c := harness.NewCluster(t, 2, "rest.users.file", users, "audit.log.file", audit)
 	for _, n := range c.Nodes {
 		n.Launch()
 		n.Worker = n.As(login)
@@ -26,7 +27,12 @@ func TestCopyWithinTopicPatterns(t *testing.T) {
 	}
 	n := c.Follower()
 	n.Manage(2, name+".public.payroll is outside", "copy", source.url(), target.url(), "--name", name, "payroll")
-	n.Manage(0, "copied", "copy", source.url(), target.url(), "--name", name, "orders")
+	n.Manage(0, "copied", "copy", source.url(), target.url(), "--name", name, "orders",
+		"--source-set", "column.mask.hash.SHA-256.with.salt.sesame1=a.b.c", "--sink-set", "undeclared=sesame2")
+	if log := strings.Join(harness.FileLines(audit), "\n"); strings.Contains(log, "sesame") ||
+		!strings.Contains(log, "with.salt.[hidden]") {
+		t.Errorf("the audit log does not have the masked settings: %s", log)
+	}
 	source.execute("INSERT INTO payroll VALUES (1)", "INSERT INTO orders VALUES (3)")
 	harness.Eventually(t, func() string { return source.differenceTo(target, "orders") })
 	for _, connector := range []string{name + "-source", name + "-sink"} {
