@@ -23,6 +23,7 @@ type recordAPI struct {
 	watch          *watchAPI
 	peeker         func(context.Context) (cluster.Peeker, error)
 	internalTopics []string
+	hasRoles       bool
 	unmaskTap      bool // the default of the tap's parameter unmask
 }
 
@@ -75,6 +76,10 @@ func (a *recordAPI) records(w http.ResponseWriter, r *request) {
 // checkRead returns a 403 unless p may read a topic. A grant covers the topics of its patterns or, without patterns,
 // the topics of its connectors. connectors returns those that use the topic.
 func (a *recordAPI) checkRead(p *access.Principal, topic string, connectors func() []string) error {
+	if !a.hasRoles && slices.Contains(a.internalTopics, topic) {
+		return cluster.Errorf(http.StatusForbidden, "Topic %s is internal, so only an admin may read it, and this "+
+			"worker has no roles. Set rest.users.file, or read the topic with a Kafka client", topic)
+	}
 	if p == nil || p.RoleOnAll() == access.Admin {
 		return nil
 	}

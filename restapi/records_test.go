@@ -11,7 +11,7 @@ import (
 )
 
 func TestReadableTopics(t *testing.T) {
-	a := &recordAPI{internalTopics: []string{"configs"}}
+	a := &recordAPI{internalTopics: []string{"configs"}, hasRoles: true}
 	users := map[string][]string{"orders": {"shop-in"}, "wages": {"hr-in"}, "configs": {"shop-backup"}}
 	grant := func(role access.Role, connectors string, topics ...string) access.Grant {
 		return access.Grant{Role: role, Connectors: []string{connectors}, Topics: topics}
@@ -36,6 +36,18 @@ func TestReadableTopics(t *testing.T) {
 		}
 		if got := strings.Join(readable, " "); got != row.want {
 			t.Errorf("%v reads %q, want %q", row.grants, got, row.want)
+		}
+	}
+}
+
+func TestInternalTopicsNeedRoles(t *testing.T) {
+	a := &recordAPI{internalTopics: []string{"configs"}}
+	for _, user := range []*access.Principal{nil, {Grants: access.Everywhere(access.Admin)}} {
+		if err := a.checkRead(user, "configs", nil); err == nil || cluster.StatusOf(err) != http.StatusForbidden {
+			t.Errorf("%v reads the config topic: %v", user, err)
+		}
+		if err := a.checkRead(user, "orders", nil); err != nil {
+			t.Error(err)
 		}
 	}
 }

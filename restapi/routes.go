@@ -48,7 +48,7 @@ func newAPI(serving context.Context, o Options, sign *signer, forward *forwarder
 		copies: &copyAPI{runner: run, guard: guard, copier: o.Copier},
 		verify: &verifyAPI{runner: run, redaction: redaction, verifier: o.Verifier},
 		records: &recordAPI{runner: run, watch: watch, peeker: o.Peeker, internalTopics: o.Limits.InternalTopics,
-			unmaskTap: o.UnmaskTap},
+			hasRoles: o.HasRoles(), unmaskTap: o.UnmaskTap},
 		usage:   &usageAPI{runner: run, nodes: o.Nodes},
 		mirrors: &mirrorAPI{runner: run, mirrors: o.Mirrors, ports: o.FlowPorts},
 		metrics: o.Metrics,

@@ -144,9 +144,14 @@ func (s *securedCluster) tryEveryRoute(role string) {
 		if step.role != "" {
 			s.expect(401, "", "", method, path, step.body)
 		}
-		// The stranger is an editor without topic patterns, whose own connectors may use any topic.
-		if strings.Contains(step.route, "{connector}") || strings.Contains(step.route, "{topic}") ||
-			step.role == "editor" && step.route != "GET /topics" {
+		if step.route == "GET /topics" {
+			// The stranger is an editor without topic patterns, whose connectors may use all but the internal topics.
+			topics := s.expect(200, s.Group+"-in", "stranger", method, path, nil)
+			if strings.Contains(topics, s.follower.Props["config.storage.topic"]) {
+				s.T.Errorf("an editor is offered the config topic: %s", topics)
+			}
+		} else if strings.Contains(step.route, "{connector}") || strings.Contains(step.route, "{topic}") ||
+			step.role == "editor" {
 			s.expect(403, "needs the role", "stranger", method, path, step.body)
 		}
 		if slices.Index(roles, role) >= slices.Index(roles, step.role) {

@@ -56,6 +56,7 @@ func TestMarkers(t *testing.T) {
 		readers.Go(func() { m.readAs(role, paths) })
 	}
 	readers.Wait()
+	m.search("the editor's topics", m.get("editor", "/topics"), m.ownTopic, []string{m.foreignTopic})
 	m.checkExport()
 	m.Shutdown()
 	for role, rest := range streams {
