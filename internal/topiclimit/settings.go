@@ -3,6 +3,7 @@ package topiclimit
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/troupeio/troupe/connectors"
@@ -41,7 +42,14 @@ func Violations(config map[string]string, kind connectors.Kind) map[string]error
 	} else if value("transforms") == "" {
 		settings = slices.Concat(settings, recordSettings)
 		if value("topic.naming.strategy")+value("topic.namespace.map")+value("topic.mapper") == "" {
-			out[prefixSetting] = l.checkPrefix(value(prefixSetting))
+			prefix := value(prefixSetting)
+			if prefix == "" && strings.Contains(value("connector.class"), "MongoSource") {
+				prefix = value("database")
+			}
+			out[prefixSetting] = l.checkPrefix(prefix)
+		}
+		if interval, _ := strconv.Atoi(value("heartbeat.interval.ms")); interval > 0 {
+			settings = append(settings, "heartbeat.topic.name")
 		}
 	}
 	for _, name := range settings {

@@ -48,8 +48,8 @@ func (c *Connector) Validate(_ context.Context, config map[string]string) (map[s
 }
 
 // ValidateOffline implements [contract.OfflineValidator].
-func (*Connector) ValidateOffline(config map[string]string) map[string][]string {
-	out := make(map[string][]string)
+func (c *Connector) ValidateOffline(config map[string]string) map[string][]string {
+	out := c.limitErrors(config)
 	for _, side := range []Side{Source, Target} {
 		if adminOf(side, config).Get(serversProperty) == "" {
 			continue // the definition reports it if the connector needs this side
