@@ -148,11 +148,15 @@ func (h *Herder) ResetOffsets(ctx context.Context, name string) (string, error) 
 			for i := range all {
 				all[i].Offset = nil
 			}
-			return h.editor.alterSource(ctx, name, p, config, all)
+			altered, err := h.editor.alterSource(ctx, name, p, config, all)
+			if err == nil {
+				h.forgetTopicIDs(ctx, name)
+			}
+			return altered, err
 		})
 }
 
-// forgetTopicIDs lets a sink that starts over read a topic that was created again, without a finding.
+// forgetTopicIDs lets a connector that starts over read a topic that was created again, without a finding.
 func (h *Herder) forgetTopicIDs(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // other writes wait meanwhile
 	defer cancel()

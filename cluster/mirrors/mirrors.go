@@ -69,6 +69,7 @@ func (s *Service) open(ctx context.Context, name string) (mirroring.Operator, mi
 		offsets, err := s.Herder.SourceOffsets(name, config).All(ctx, name)
 		return offsets, cmp.Or(err, s.Findings.Refresh(ctx))
 	}
+	flow.KnownLogs = s.Findings.Recorder(connectors.TaskID{Connector: name, Task: -1}, flow.Log).KnownLogs
 	flow.Losses = func() (losses []connectors.Finding) {
 		for _, e := range finding.Select(s.Findings.Of(name)) {
 			losses = append(losses, e.Finding)

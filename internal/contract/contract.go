@@ -15,6 +15,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/capture"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // Plugin is the part that all contexts share.
@@ -100,6 +101,7 @@ type WorkerConnector interface {
 	Connector
 	Installed
 	DirectorySharer
+	LogKeeper
 }
 
 // WorkerSourceTask is the same for a [SourceTask].
@@ -109,6 +111,7 @@ type WorkerSourceTask interface {
 	Installed
 	CommitTimer
 	Flusher
+	LogKeeper
 }
 
 // WorkerSinkTask is the same for a [SinkTask].
@@ -130,6 +133,12 @@ type Background interface {
 // Retainer is an errant record reporter that can keep a record's consumed bytes, which a dead-letter record needs.
 type Retainer interface {
 	Retain(r *data.Record) (report func(ctx context.Context, cause error) error, size int)
+}
+
+// LogKeeper is a context that stores the evidence for later findings. [finding.Recorder] documents its methods.
+type LogKeeper interface {
+	KnownLogs() map[string]finding.Log
+	SetKnownLog(name string, log finding.Log)
 }
 
 // OffsetLister is an offset reader that can list all stored offsets of its connector.

@@ -22,6 +22,7 @@ const (
 
 // The codes of MirrorMaker, which also uses the engine's.
 const (
+	TopicDeleted    = "topic_deleted"
 	TargetTruncated = "target_truncated"
 	TargetRecreated = "target_recreated"
 	MirrorSetup     = "mirror_setup"

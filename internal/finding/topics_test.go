@@ -28,6 +28,13 @@ func TestTopicIDsAreStoredAfterLosses(t *testing.T) {
 		if r = start("new"); s.writes() != 3 || s.records[2].Name != "topic-t" {
 			t.Errorf("the records are %s", s.records)
 		}
+		for _, want := range []Log{{ID: "new", Start: 3, End: 9}, {}} {
+			r.SetKnownLog("a/t-0", want)
+			r = start("new")
+			if got, known := r.KnownLogs()["a/t-0"]; got != want || known != (want.ID != "") {
+				t.Errorf("the logs are %v, want %v", r.KnownLogs(), want)
+			}
+		}
 		if err := r.keeper.ForgetTopics(t.Context(), "c"); err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // The simple names of the connector classes, and their package.
@@ -73,7 +74,9 @@ type Flow struct {
 	Offsets func(context.Context) ([]connectors.PartitionOffset, error)
 	// Losses returns the source connector's open losses.
 	Losses func() []connectors.Finding
-	Log    *slog.Logger
+	// KnownLogs returns the source partitions as the tasks have last seen them.
+	KnownLogs func() map[string]finding.Log
+	Log       *slog.Logger
 }
 
 // Status is the response of GET /connectors/{name}/mirror.
