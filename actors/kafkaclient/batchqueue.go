@@ -84,7 +84,7 @@ func (q *batchQueue) next(small int) (recordbatch.Batch, error) {
 	return batch, nil
 }
 
-// split replaces a refused batch of several records by its halves.
+// split replaces the first ready batch, which has several records, by its halves.
 func (q *batchQueue) split() error {
 	records, err := q.ready[0].Records()
 	if err != nil {
@@ -93,7 +93,6 @@ func (q *batchQueue) split() error {
 	half, codec := len(records)/2, q.ready[0].Codec()
 	q.ready = slices.Replace(q.ready, 0, 1,
 		recordbatch.Encode(records[:half], codec), recordbatch.Encode(records[half:], codec))
-	q.mergeLimit = max(q.mergeLimit/2, leastBatch)
 	return nil
 }
 

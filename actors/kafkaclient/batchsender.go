@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/internal/advice"
+	"github.com/troupeio/troupe/internal/kafkaprops"
 	"github.com/troupeio/troupe/internal/recordbatch"
 	"github.com/troupeio/troupe/internal/retry"
 )
@@ -34,11 +35,12 @@ var batchBackoff = retry.Backoff{Initial: 50 * time.Millisecond, Max: time.Secon
 // leader.
 type batchSender struct {
 	*Sender
-	pending  atomic.Int64  // the promises that were not called yet
-	timeout  time.Duration // of a request at the broker
-	producer atomic.Pointer[producerID]
-	wake     chan struct{}
-	results  chan *batchRequest
+	pending     atomic.Int64  // the promises that were not called yet
+	timeout     time.Duration // of a request at the broker
+	producer    atomic.Pointer[producerID]
+	wake        chan struct{}
+	results     chan *batchRequest
+	largeClient func() (*kgo.Client, error)
 
 	queuesMu sync.Mutex
 	queues   map[connectors.TopicPartition]*batchQueue
@@ -59,6 +61,7 @@ type batchRequest struct {
 	leader int32
 	queues []*batchQueue
 	small  int
+	large  bool // its only record exceeds the limit of the usual client
 	took   time.Duration
 }
 
@@ -67,6 +70,7 @@ func newBatchSender(s *Sender) *batchSender {
 		queues: make(map[connectors.TopicPartition]*batchQueue), lent: make(map[*batchQueue]bool),
 		busy: make(map[int32]bool), roundTrips: make(map[int32]time.Duration)}
 	b.timeout, _ = s.Client.OptValue(kgo.ProduceRequestTimeout).(time.Duration)
+	b.largeClient = sync.OnceValues(s.loneClient)
 	s.wg.Go(b.run)
 	return b
 }
@@ -222,12 +226,17 @@ func (b *batchSender) identify(r *batchRequest) error {
 
 func (b *batchSender) send(r *batchRequest) error {
 	req, sent, err := b.build(r, b.producer.Load())
+	client := b.Client
+	if err == nil && r.large {
+		client, err = b.largeClient()
+	}
 	if err != nil {
 		return err
 	}
 	begun := time.Now()
-	resp, err := req.RequestWith(b.life, b.Client.Broker(int(r.leader)))
+	resp, err := req.RequestWith(b.life, client.Broker(int(r.leader)))
 	if r.took = time.Since(begun); err != nil {
+		client.ForceMetadataRefresh() // the broker may have a new address
 		b.postpone(err, r.queues...)
 		return nil
 	}
@@ -247,20 +256,22 @@ func (b *batchSender) send(r *batchRequest) error {
 	return err
 }
 
-// build fills a request up to max.request.size. Its first batch may be larger, and the broker decides about that.
+// build fills a request up to max.request.size. A larger record gets a request of its own.
 func (b *batchSender) build(r *batchRequest, as *producerID,
 ) (*kmsg.ProduceRequest, map[connectors.TopicPartition]*batchQueue, error) {
 	req := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: int32(b.timeout.Milliseconds())}
 	sent, topics := make(map[connectors.TopicPartition]*batchQueue), make(map[string]int)
-	capacity := int(b.sizes.requests())
+	limit := int(b.sizes.requests()) - kafkaprops.RequestMargin
+	capacity := limit
 	for _, q := range r.queues {
-		batch, err := q.next(r.small)
+		batch, err := b.nextWithin(q, r.small, limit)
 		if err != nil {
 			return nil, nil, batchError(q, connectors.Poison, err)
 		}
 		if capacity -= len(batch) + len(q.Topic) + 32; capacity < 0 && len(sent) > 0 {
 			break
 		}
+		r.large = len(batch) > limit
 		batch.Stamp(as.id, as.epoch, q.sequence)
 		if _, ok := topics[q.Topic]; !ok {
 			topics[q.Topic] = len(req.Topics)
@@ -273,12 +284,26 @@ func (b *batchSender) build(r *batchRequest, as *producerID,
 	return req, sent, nil
 }
 
+// nextWithin returns a partition's next batch, which it splits until it fits a limit or has one record.
+func (b *batchSender) nextWithin(q *batchQueue, small, limit int) (recordbatch.Batch, error) {
+	batch, err := q.next(small)
+	for ; err == nil && len(batch) > limit && batch.Count() > 1; batch = q.ready[0] {
+		err = q.split()
+	}
+	if err == nil && len(batch) > max(limit, int(b.sizes.record)) {
+		return nil, advice.With(fmt.Errorf("a record of %d bytes exceeds the max.request.size of %d", len(batch),
+			b.sizes.record), advice.Configuration, advice.Edit("Raise the limit.", "producer.override.max.request.size"))
+	}
+	return batch, err
+}
+
 // conclude applies the broker's response for one partition.
 func (b *batchSender) conclude(q *batchQueue, resp kmsg.ProduceResponseTopicPartition) error {
 	switch err := kerr.ErrorForCode(resp.ErrorCode); {
 	case err == nil, errors.Is(err, kerr.DuplicateSequenceNumber):
 		b.pending.Add(-int64(q.acknowledge(resp.BaseOffset)))
 	case AboutRecord(err) && q.ready[0].Count() > 1:
+		q.mergeLimit = max(q.mergeLimit/2, leastBatch)
 		return q.split()
 	case AboutRecord(err):
 		return batchError(q, connectors.Poison, advice.With(&RefusedError{err, *cmp.Or(resp.ErrorMessage, new(""))},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -35,11 +36,11 @@ func (c *forgetfulConn) Read(p []byte) (int, error) {
 	return 0, io.EOF
 }
 
-// numberedBatch returns a batch whose values count from first.
-func numberedBatch(first, count int32) []byte {
+// numberedBatch returns a batch whose values count from first, with keys of a size.
+func numberedBatch(first, count int32, keyBytes int) []byte {
 	b := kmsg.RecordBatch{Magic: 2, NumRecords: count, LastOffsetDelta: count - 1}
 	for i := range count {
-		r := kmsg.Record{OffsetDelta: i, Value: fmt.Append(nil, first+i)}
+		r := kmsg.Record{OffsetDelta: i, Key: make([]byte, keyBytes), Value: fmt.Append(nil, first+i)}
 		r.Length = int32(len(r.AppendTo(nil)) - 1)
 		b.Records = r.AppendTo(b.Records)
 	}
@@ -81,7 +82,7 @@ func TestBatchesArriveOnce(t *testing.T) {
 		for _, count := range []int32{1, 7, 60, 1, 1, 30, 2} {
 			first := next
 			next += count
-			s.Produce(&kgo.Record{Topic: "t", Value: numberedBatch(first, count)}, func(r *kgo.Record, _ error) {
+			s.Produce(&kgo.Record{Topic: "t", Value: numberedBatch(first, count, 0)}, func(r *kgo.Record, _ error) {
 				if r.Offset != int64(first) {
 					t.Errorf("the batch from %d is at offset %d", first, r.Offset)
 				}
@@ -100,5 +101,34 @@ func TestBatchesArriveOnce(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestBatchesAboveTheRequestSize(t *testing.T) {
+	t.Parallel()
+	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.ListenAddrs()...), kgo.ProducerBatchMaxBytes(19_000),
+		kgo.BrokerMaxWriteBytes(20_000))
+	if err != nil {
+		t.Fatal(err)
+	}
+	results := make(chan string, 1)
+	s := NewSender(t.Context(), SenderConfig{Client: client, Batches: true, MaxRecord: 50_000,
+		Fail: func(err error) { results <- err.Error() }})
+	defer s.Close()
+	for _, row := range []struct {
+		count    int32
+		keyBytes int
+		want     string
+	}{{100, 1000, "at 0."}, {2, 40_000, "at 100."}, {1, 10, "at 102."}, {1, 60_000, "max.request.size of 50000"}} {
+		s.Produce(&kgo.Record{Topic: "t", Value: numberedBatch(0, row.count, row.keyBytes)},
+			func(r *kgo.Record, _ error) { results <- fmt.Sprintf("at %d.", r.Offset) })
+		if got := <-results; !strings.Contains(got, row.want) {
+			t.Fatalf("%+v: the result is %q", row, got)
+		}
 	}
 }

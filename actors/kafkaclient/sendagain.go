@@ -180,28 +180,35 @@ func words(said []refusal, m failure) string {
 	return ""
 }
 
+// loneClient returns the client for large records, and creates it at the first call. Calls must not overlap.
+func (s *Sender) loneClient() (*kgo.Client, error) {
+	if s.Whole {
+		return s.client.Load(), nil
+	}
+	if s.lone.Load() == nil {
+		client, err := kgo.NewClient(slices.Concat(s.client.Load().Opts(), s.sizes.alone())...)
+		if err != nil {
+			return nil, connectors.Errorf("making a producer for large records: %w", err)
+		}
+		s.lone.Store(client)
+	}
+	return s.lone.Load(), nil
+}
+
 // sendAlone sends a record that is over the limit of a batch, by a client whose only
 // limit is that of a record. The turn is held, and the other client is empty.
 func (s *Sender) sendAlone(m failure) {
-	client := s.lone.Load()
-	if s.Whole {
-		client = s.client.Load()
-	}
-	if client == nil {
-		var err error
-		client, err = kgo.NewClient(slices.Concat(s.client.Load().Opts(), s.sizes.alone())...)
-		if err != nil {
-			s.Fail(connectors.Errorf("making a producer for large records: %w", err))
-			return
-		}
-		s.lone.Store(client)
+	client, err := s.loneClient()
+	if err != nil {
+		s.Fail(err)
+		return
 	}
 	m.rec.Context = s.life
 	if s.Delivery > 0 {
 		defer s.deadline(m.rec.Topic).Stop()
 	}
 	s.setAlone(true)
-	err := client.ProduceSync(s.life, m.rec).FirstErr()
+	err = client.ProduceSync(s.life, m.rec).FirstErr()
 	said := s.setAlone(false)
 	switch {
 	case s.over():
