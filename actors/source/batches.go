@@ -9,6 +9,10 @@ import (
 // With [Parts.Batches], each entry of a poll carries a whole Kafka batch. It is one entry of the ledger, and counts as
 // its records. No stage drops such an entry.
 
+// decodingBytes is the part of a task's budget for the fetched batches that a mirror has not decoded yet. Batches that
+// pass through are charged as entries.
+const decodingBytes = 8 << 20
+
 // surplus has, for each entry of a poll, the number of its records beyond the first. It is nil without batches.
 type surplus []int32
 

@@ -272,6 +272,9 @@ func (r *sourceRun) prepare(ctx context.Context, parts *Parts) error {
 	parts.Errors.Waiting = r.run.Waits().SetRecordRetry
 	parts.DLQ.OnLoss(r.run.Fail)
 	r.clientID = kafkaclient.ClientID(parts.Client)
+	if parts.Mirrors && !parts.Batches {
+		r.run.Credit().SetHeld(decodingBytes)
+	}
 	r.parts.Store(parts)
 	r.lease.AddLine(parts.Line)
 	if parts.DLQ != nil {
