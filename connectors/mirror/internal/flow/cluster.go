@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -65,6 +66,13 @@ func IsDenied(err error) bool {
 		errors.Is(err, kerr.ClusterAuthorizationFailed)
 }
 
+// tlsFailures are recognized by their messages, because most have no exported type.
+var tlsFailures = []struct{ text, property, cure string }{
+	{"x509: ", "ssl.truststore.location", "Trust the brokers' authority, and use host names from their certificates."},
+	{"remote error: tls: ", "ssl.keystore.location", "Present a client certificate that the brokers accept."},
+	{"speaking to a tls endpoint", protocolProperty, "The port uses TLS, so choose SSL or SASL_SSL."},
+}
+
 // Failure turns the error of a request into a retriable one with a cure. It returns nil if err is nil.
 func (c *Cluster) Failure(action string, err error) error {
 	if err == nil {
@@ -80,6 +88,11 @@ func (c *Cluster) Failure(action string, err error) error {
 			adminOf(c.Side, c.settings.config).Setting(loginProperty)))
 	case refused:
 		return advice.With(err, advice.Kafka, advice.Outside("Check the "+side+" cluster's brokers and topics."))
+	}
+	for _, f := range tlsFailures {
+		if strings.Contains(err.Error(), f.text) {
+			return advice.With(err, advice.TLS, advice.Edit(f.cure, adminOf(c.Side, c.settings.config).Setting(f.property)))
+		}
 	}
 	return advice.With(err, advice.Unreachable, advice.Edit("Check that the "+side+" cluster is reachable with "+
 		"these connection settings.", c.Side.ServersSetting()))

@@ -44,7 +44,7 @@ func (Operator) Cutover(ctx context.Context, input mirroring.Flow, r mirroring.C
 	switch _, err = s.Source.List(probe, nil); {
 	case err == nil:
 		err = c.plan(ctx)
-	case advice.Of(err).Cause != advice.Unreachable:
+	case advice.Of(err).Cause != advice.Unreachable && advice.Of(err).Cause != advice.TLS:
 	case r.Force:
 		err = c.planFromCheckpoints(ctx)
 	default:

@@ -136,8 +136,13 @@ func (w *publisher) report(err error) {
 	var risks []connectors.Finding
 	switch topic := w.task.flow.SyncsTopic(); {
 	case w.failures > 2:
+		cure := advice.Of(err).Cures[0]
+		if flow.IsDenied(err) && w.task.flow.SyncsCluster().Side == flow.Source {
+			cure = advice.Set("Grant that right, or store the map at the target. A checkpoint connector needs the same "+
+				"setting.", "offset-syncs.topic.location", "target")
+		}
 		risks = append(risks, flow.Risk(topic, fmt.Sprintf("Group offsets cannot be translated, because the offset map "+
-			"is not stored in %s: %v", topic, err), advice.Of(err).Cures[0]))
+			"is not stored in %s: %v", topic, err), cure))
 	case w.unreadable != nil:
 		risks = append(risks, flow.Risk(topic, fmt.Sprintf("The task stores only samples of the offset map: %v",
 			w.unreadable), advice.Restart("Grant READ on "+topic+", then restart the connector.")))
