@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"crypto/rand"
 	"fmt"
 	"os"
 	"slices"
@@ -112,8 +113,7 @@ func TestGaps(t *testing.T) {
 		f.waitWhy("lost_position", "100 to 104")
 		f.start("consumer.auto.offset.reset", "earliest")
 		f.waitFindings("records_deleted 100-104")
-		metric := fmt.Sprintf(`troupe_mirror_gaps_total{connector=%q,task="0"} 1`, f.name)
-		harness.Eventually(f.t, func() string { return unless(len(n.For(f.t).Metrics(metric)) == 1, "no %s", metric) })
+		f.waitMetric("troupe_mirror_gaps_total", "1")
 	})
 	n.onEachPath(t, "near retention", from, n.kafka, func(f *flow) {
 		f.source.alter("retention.ms", "3600000")
@@ -170,6 +170,17 @@ func TestNoGaps(t *testing.T) {
 		large[0].Key, large[0].Value, large[0].Timestamp = nil, make([]byte, 3<<20), time.UnixMilli(-1)
 		f.source.send(large, kgo.ProducerBatchMaxBytes(4<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
 		f.start("config.properties.exclude", "max.message.bytes")
+		f.compare()
+	})
+	n.onEachPath(t, "larger than a request", from, n.kafka, func(f *flow) {
+		f.source.alter("max.message.bytes", "9000000")
+		records := f.source.next(20)
+		for i, size := range []int{3 << 20, 600_000, 600_000, 999_900} {
+			records[i+5].Value = make([]byte, size)
+			_, _ = rand.Read(records[i+5].Value) // it never fails
+		}
+		f.source.send(records, kgo.ProducerBatchMaxBytes(8<<20))
+		f.start()
 		f.compare()
 	})
 	n.onEachPath(t, "latest", from, n.kafka, func(f *flow) {

@@ -17,7 +17,7 @@ import (
 	"github.com/troupeio/troupe/restapi"
 )
 
-// TestMigration copies a topic on both paths through a crash, reports a gap, and moves the groups.
+// TestMigration copies a topic on both paths through a crash, reports gaps, and moves the groups.
 func TestMigration(t *testing.T) {
 	harness.Parallel(t)
 	from, n := startBroker(t).Addr(), startNode(t)
@@ -53,6 +53,8 @@ func TestMigration(t *testing.T) {
 	decoded.troupe(0, "", "resume", "--no-wait")
 	decoded.waitFindings(fmt.Sprintf("records_deleted %d-%d", end, end+19))
 	decoded.troupe(2, "deleted at the source", "mirror", "cutover", "--groups", decoded.group(10))
+	decoded.during(true, decoded.source.delete)
+	decoded.waitWhy("topic_deleted")
 
 	if code := cutover.WaitExit(harness.Timeout); code != 0 {
 		t.Fatalf("the cutover exits with %d:\n%s", code, cutover.Log())

@@ -49,6 +49,12 @@ func (l Listing) Log(tp connectors.TopicPartition) Log {
 		Err: cmp.Or(t.Err, l.cluster.Failure("describing "+tp.String(), kerr.UnknownTopicOrPartition))}
 }
 
+// Lacks reports whether the metadata shows that a partition does not exist.
+func (l Listing) Lacks(tp connectors.TopicPartition) bool {
+	t, listed := l.Topics[tp.Topic]
+	return IsMissing(t.Err) || listed && t.Err == nil && int(tp.Partition) >= len(t.Logs)
+}
+
 // ListAll lists the topics that the client may describe.
 func (c *Cluster) ListAll(ctx context.Context) (Listing, error) { return c.list(ctx, nil) }
 

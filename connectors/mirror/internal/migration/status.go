@@ -122,7 +122,8 @@ func (s *survey) partitions(ctx context.Context) ([]mirroring.Partition, error) 
 	if err != nil {
 		return nil, err
 	}
-	names := slices.Sorted(maps.Keys(topics))
+	counts := s.KnownLogs(s.input.KnownLogs()).Partitions(topics)
+	names := slices.Sorted(maps.Keys(counts))
 	views, err := s.Describe(ctx, names)
 	if err != nil {
 		return nil, err
@@ -130,10 +131,13 @@ func (s *survey) partitions(ctx context.Context) ([]mirroring.Partition, error) 
 	out := []mirroring.Partition{}
 	var backlogs []kafkajob.Range
 	for _, name := range names {
-		for number := range int32(max(1, len(topics[name].Logs))) {
+		for number := range int32(max(1, counts[name])) {
 			tp := connectors.TopicPartition{Topic: name, Partition: number}
 			logs := views.Logs(tp)
 			p := describePartition(logs, positions)
+			if views.Source.Lacks(tp) {
+				p.Error = "it was deleted at the source, and the connector must run to check it for uncopied records"
+			}
 			if out = append(out, p); p.Lag > 0 && p.Position < s.Source.VisibleEnd(logs.Source) {
 				backlogs = append(backlogs, kafkajob.Range{TopicPartition: tp, From: p.Position,
 					To: s.Source.VisibleEnd(logs.Source)})

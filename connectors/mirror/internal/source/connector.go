@@ -28,7 +28,7 @@ const (
 	indexSetting      = "task.index"
 )
 
-// Connector finds the partitions to copy.
+// Connector finds the partitions to copy. It keeps a deleted one assigned until its task has checked it for a gap.
 type Connector struct {
 	flow.Connector
 	flow   flow.Flow
@@ -84,10 +84,10 @@ func (c *Connector) refresh(ctx context.Context, cc connectors.ConnectorContext)
 	if err != nil {
 		return false, err
 	}
-	found := make(map[string]int, len(topics))
+	found := c.flow.KnownLogs(logKeeper(cc).KnownLogs()).Partitions(topics)
 	for name, topic := range topics {
-		if found[name] = len(topic.Logs); topic.Err != nil {
-			found[name] = known[name]
+		if topic.Err != nil {
+			found[name] = max(found[name], known[name])
 		}
 	}
 	c.topics.Store(&found)

@@ -3,6 +3,7 @@ package source
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -12,15 +13,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/mirror/internal/flow"
 	"github.com/troupeio/troupe/internal/kafkajob"
 	"github.com/troupeio/troupe/internal/recordbatch"
 )
 
 // fetch is one request to a leader. franz-go's consumer would decode every batch, and move the position by itself.
 type fetch struct {
-	leader  int32
-	request *kmsg.FetchRequest
-	chunks  []chunk
+	leader   int32
+	request  *kmsg.FetchRequest
+	chunks   []chunk
+	received time.Time
+}
+
+func (f *fetch) maxWait() time.Duration {
+	return time.Duration(f.request.MaxWaitMillis) * time.Millisecond
 }
 
 type abortedTransaction = kmsg.FetchResponseTopicPartitionAbortedTransaction
@@ -29,11 +36,16 @@ type abortedTransaction = kmsg.FetchResponseTopicPartitionAbortedTransaction
 type chunk struct {
 	partition     *partition
 	err           error
+	end           int64 // the high watermark
 	batches       []byte
 	readCommitted bool
 	aborted       []abortedTransaction // those that have not started yet, in order
 	aborting      []int64              // the producers whose current transaction is aborted
 	uncommitted   bool                 // a transactional batch was copied without regard to its outcome
+}
+
+func (c *chunk) lacksTopic() bool {
+	return flow.IsMissing(c.err) || errors.Is(c.err, kerr.UnknownTopicID)
 }
 
 // fetcher creates requests with a consumer's properties.
@@ -77,6 +89,7 @@ func (t fetcher) newFetch(leader int32, partitions []*partition) *fetch {
 // send fills in the chunks.
 func (f *fetch) send(ctx context.Context, client *kgo.Client) {
 	resp, err := f.request.RequestWith(ctx, client.Broker(int(f.leader)))
+	f.received = time.Now()
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
@@ -97,6 +110,7 @@ func (f *fetch) send(ctx context.Context, client *kgo.Client) {
 			tp := connectors.TopicPartition{Topic: cmp.Or(t.Topic, names[t.TopicID]), Partition: p.Partition}
 			if c := chunks[tp]; c != nil {
 				c.err, c.batches, c.aborted = kerr.ErrorForCode(p.ErrorCode), p.RecordBatches, p.AbortedTransactions
+				c.end = p.HighWatermark
 				slices.SortFunc(c.aborted, func(a, b abortedTransaction) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 			}
 		}

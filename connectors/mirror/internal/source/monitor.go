@@ -125,10 +125,12 @@ func (m *monitor) checkLogs(ctx context.Context) {
 		if source.Err != nil {
 			continue
 		}
+		p.extent.observe(source)
 		if was.opening == 0 {
 			was.done.Up = max(p.stored.Load().Next, source.Start)
 		}
 		if was.done.Up < was.sourceEnd { // it has not reached the end of the previous check
+			p.extent.storeBacklog(was.done.Up)
 			backlogs = append(backlogs, kafkajob.Range{TopicPartition: p.TopicPartition, From: was.done.Up, To: was.sourceEnd})
 		}
 		suspect := err == nil && was.isContradicted(views.Logs(p.TopicPartition))

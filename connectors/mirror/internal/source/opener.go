@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -37,6 +38,13 @@ func (o *opener) open(ctx context.Context, partitions []*partition) {
 			continue
 		}
 		logs := views.Logs(p.TopicPartition)
+		if views.Source.Lacks(p.TopicPartition) {
+			p.err = o.task.closeDeleted(p, logs.Source.Err)
+			continue
+		}
+		if logs.Source.Err == nil {
+			p.missingSince = time.Time{}
+		}
 		if p.err = logs.Err(); p.err != nil {
 			p.err = cmp.Or(unready[p.Topic], p.err)
 			continue
@@ -118,9 +126,12 @@ func (c *check) run(ctx context.Context) error {
 			"Have the records sent again, and raise the source topic's retention.")
 		c.moveTo(c.Source.Start)
 	}
-	if err := c.report(); err != nil {
+	if err := c.task.report(c.gaps...); err != nil {
 		return err
 	}
+	known := c.Source.Known()
+	known.Start = startPassed
+	c.p.extent.replace(known)
 	c.at.IDs, c.at.Anchor, c.at.Anchored = c.IDs(), offsetmap.Pair{Up: c.at.Next, Down: c.Target.End}, true
 	c.p.progress.begin(c.Logs, c.runs.Add(offsetmap.At(c.at.Anchor)))
 	c.p.position, c.p.positioned, c.p.log, c.p.outOfRange = c.at, true, c.Source, false
@@ -129,6 +140,11 @@ func (c *check) run(ctx context.Context) error {
 
 func (c *check) chooseStart() {
 	c.at.Next = c.Source.Start
+	if known := c.p.extent.get(); c.Source.Replaces(known) {
+		c.recreated(known)
+	} else if known.ID != "" && known.Start != startPassed { // retention continues while a partition waits for its target
+		c.at.Next = min(known.Start, c.Source.Start)
+	}
 	if c.task.consumer.Get(resetProperty) != "latest" {
 		c.at.Partitions = 0
 	} else if c.at.Partitions = cmp.Or(c.at.Partitions, int32(c.partitions)); c.p.Partition < c.at.Partitions {
@@ -139,18 +155,21 @@ func (c *check) chooseStart() {
 // moveTo continues at an offset that does not follow the last copied record.
 func (c *check) moveTo(next int64) { c.at.Next, c.at.Epoch, c.at.Anchored = next, -1, false }
 
-func isReplaced(known, now [16]byte) bool {
-	return known != now && known != [16]byte{} && now != [16]byte{}
+// recreated notes that the source topic has replaced a known one.
+func (c *check) recreated(old finding.Log) {
+	c.gaps = append(c.gaps, c.p.lostTail(finding.TopicRecreated, old,
+		"was deleted and created again, and its new records follow the old ones at the target", copyAgain))
 }
 
 func (c *check) checkSource(ctx context.Context) error {
 	beyondEnd := c.at.Next > c.Source.End
 	hasID := c.at.IDs.Source != [16]byte{}
-	if isReplaced(c.at.IDs.Source, c.Source.TopicID) || !hasID && beyondEnd && (c.p.outOfRange || !c.at.Anchored) {
-		c.gaps = append(c.gaps, connectors.Finding{Code: finding.TopicRecreated, Subject: c.p.String(),
-			Message: fmt.Sprintf("The source topic was deleted and created again. Any records of the old %s from offset %d "+
-				"on are missing, and the new records follow the old ones at the target.", c.p, c.at.Next),
-			Cure: advice.Outside(copyAgain)})
+	if flow.IsReplaced(c.at.IDs.Source, c.Source.TopicID) || !hasID && beyondEnd && (c.p.outOfRange || !c.at.Anchored) {
+		old := c.p.extent.get()
+		if !c.Source.Replaces(old) { // its end may be the new topic's
+			old = finding.Log{}
+		}
+		c.recreated(old)
 		c.moveTo(0)
 		return nil
 	}
@@ -177,7 +196,7 @@ const copyAgain = "For an exact copy, stop the connector, delete the target topi
 
 // checkTarget compares the target with the anchor. fellTo is the offset at which it has overwritten a copy, or -1.
 func (c *check) checkTarget(ctx context.Context, fellTo int64) error {
-	if isReplaced(c.at.IDs.Target, c.Target.TopicID) {
+	if flow.IsReplaced(c.at.IDs.Target, c.Target.TopicID) {
 		if c.at.Next > 0 {
 			c.gap(finding.TargetRecreated, min(c.Source.Start, c.at.Next-1), c.at.Next, "are missing at the target, "+
 				"because "+c.p.remote+" was deleted and created again", copyAgain)
@@ -235,14 +254,15 @@ func (c *check) gap(code string, first, end int64, event, cure string) {
 		Message: fmt.Sprintf("The offsets %d to %d of %s %s.", first, end-1, c.p, event)})
 }
 
-func (c *check) report() error {
-	if setting := c.task.consumer.Setting(resetProperty); len(c.gaps) > 0 && c.task.consumer.Get(resetProperty) == "none" {
-		return advice.With(connectors.ConfigError("%s is none, so the copy stops at a gap: %s", setting, c.gaps[0].Message),
+// report raises findings, or returns an error if the copy must stop at a gap.
+func (t *Task) report(gaps ...connectors.Finding) error {
+	if setting := t.consumer.Setting(resetProperty); len(gaps) > 0 && t.consumer.Get(resetProperty) == "none" {
+		return advice.With(connectors.ConfigError("%s is none, so the copy stops at a gap: %s", setting, gaps[0].Message),
 			advice.LostPosition, advice.Edit("To accept the gap and continue, set "+setting+" to earliest.", setting))
 	}
-	for _, gap := range c.gaps {
-		connectors.ReportLoss(c.task.tc, gap)
-		c.task.gaps.Add(1)
+	for _, gap := range gaps {
+		connectors.ReportLoss(t.tc, gap)
+		t.gaps.Add(1)
 	}
 	return nil
 }

@@ -138,7 +138,7 @@ func (r *reader) fail(p *partition, err error) {
 func (r *reader) reportWait() {
 	var waiting []error
 	for _, p := range r.task.partitions {
-		if t := r.troubles[p]; t != nil && t.count > 1 && time.Since(t.since) >= patience {
+		if t := r.troubles[p]; t != nil && t.count > 1 && time.Since(t.since) >= patience && !errors.Is(t.err, errDeleted) {
 			waiting = append(waiting, t.err)
 		}
 	}
@@ -173,6 +173,7 @@ func (r *reader) drain(out *output) error {
 	for ; len(f.chunks) > 0; f.chunks = f.chunks[1:] {
 		c := &f.chunks[0]
 		p := c.partition
+		p.noteFetch(f, c)
 		if p.outOfRange = errors.Is(c.err, kerr.OffsetOutOfRange); c.err != nil {
 			r.fail(p, r.task.flow.Source.Failure("reading "+p.String(), c.err))
 			continue

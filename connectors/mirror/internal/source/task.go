@@ -3,8 +3,6 @@ package source
 import (
 	"context"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,6 +39,7 @@ type partition struct {
 	remote   string
 	key      *data.MapValue
 	progress progress
+	extent   extent
 	stored   atomic.Pointer[flow.Position] // the last position that is known to be durable
 
 	phase      phase
@@ -50,6 +49,9 @@ type partition struct {
 	log        flow.Log      // the source's, as of the last opening
 	outOfRange bool          // the broker has refused the position
 	err        error         // why it is not being read
+
+	readUntil    time.Time // the next response is due by then, unless reading is interrupted
+	missingSince time.Time // when the source first lacked the partition
 }
 
 // Task copies some partitions.
@@ -132,13 +134,13 @@ func (t *Task) restart(reason error) {
 }
 
 func (t *Task) assign(list string) error {
+	keeper := logKeeper(t.tc)
+	known := keeper.KnownLogs()
 	for _, name := range commonconfig.List(list) {
-		cut := strings.LastIndexByte(name, '-')
-		number, err := strconv.ParseInt(name[cut+1:], 10, 32)
-		if err != nil || cut < 1 {
+		tp, ok := flow.ParsePartition(name)
+		if !ok {
 			return connectors.ConfigError("%s has the invalid partition %q", partitionsSetting, name)
 		}
-		tp := connectors.TopicPartition{Topic: name[:cut], Partition: int32(number)}
 		p := &partition{TopicPartition: tp, remote: t.flow.Remote(tp.Topic), key: t.flow.SourcePartition(tp)}
 		if err := t.flow.CheckLimit(tp.Topic); err != nil {
 			return err
@@ -147,6 +149,7 @@ func (t *Task) assign(list string) error {
 			return refusedTopic(tp.Topic, "or its copy has the name of one of the worker's internal topics")
 		}
 		p.progress.state.targetEnd = -1
+		p.extent = extent{keeper: keeper, name: t.flow.LogName(tp), log: known[t.flow.LogName(tp)]}
 		t.partitions = append(t.partitions, p)
 	}
 	return nil
@@ -220,6 +223,9 @@ func (t *Task) CommitBatch(_ context.Context, poll int64, at []connectors.Record
 func (t *Task) Stop(ctx context.Context) error {
 	t.stop()
 	t.running.Wait()
+	for _, p := range t.partitions {
+		p.extent.storeBacklog(p.progress.get().done.Up)
+	}
 	if t.publisher != nil {
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()
