@@ -94,7 +94,7 @@ func (e *events) plan(ctx context.Context, r *data.Record) (d *target, p plan, r
 		}
 	}
 	p, err = e.tables.plan(d, row)
-	p.snapshot = event.op == "r"
+	p.snapshot = event.Op == "r"
 	return d, p, row, err
 }
 
