@@ -131,6 +131,9 @@ func (s *session) Stream(ctx context.Context) (err error) {
 // follow emits changes until a snapshot is requested.
 func (s *session) follow(ctx context.Context) error {
 	stream, err := s.reader.Open(ctx, s.at)
+	if err != nil {
+		return err
+	}
 	defer stream.Close()
 	for err == nil && s.at.Copy == nil {
 		select {
