@@ -5,9 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
-	"github.com/troupeio/troupe/actors/pipeline"
 	"github.com/troupeio/troupe/internal/rowcheck"
 )
 
@@ -84,20 +82,30 @@ func (r *run) findExtras(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	shared := sync.OnceValue(func() map[string]bool { return r.Shared(ctx) })
+	var undecided []string
 	for _, g := range r.sortedTargets() {
 		switch {
 		case g.listed == nil || !g.scanned():
 			continue
 		case foreign[g.Name] || slices.ContainsFunc(g.Topics, func(topic string) bool { return r.Foreign[topic] }):
 			g.ExtrasSkipped = "the target also receives records that do not come from the compared tables"
-		case g.done:
-		case shared()[g.Name]:
+		case !g.done:
+			undecided = append(undecided, g.Name)
+			continue
+		}
+		g.done = true
+	}
+	if len(undecided) == 0 {
+		return nil
+	}
+	r.doing("checking where other sinks write")
+	sharing := r.Shared(ctx, undecided)
+	for _, name := range undecided {
+		g := r.targets[name]
+		if sharing[name] == Shared {
 			g.ExtrasSkipped = "another sink also writes to the target"
-		default:
-			if err := r.recordExtras(ctx, g); err != nil {
-				return err
-			}
+		} else if err := r.recordExtras(ctx, g, sharing[name]); err != nil {
+			return err
 		}
 		g.done = true
 	}
@@ -115,31 +123,10 @@ func (r *run) foreignTargets(ctx context.Context) (map[string]bool, error) {
 		r.report.Notes = append(r.report.Notes, "These topics belong to no compared table: "+
 			strings.Join(slices.Sorted(maps.Keys(topics)), ", ")+".")
 	}
-	return r.Sink.Targets(ctx, func(topic string) bool { return topics[topic] })
+	return Writer{r.Sink.Checker, r.Sink.Stages, r.Sink.Log}.sample(ctx, r.settled, topics)
 }
 
-// Targets returns the targets of the latest records of the selected topics.
-func (s *Sink) Targets(ctx context.Context, selected func(topic string) bool) (map[string]bool, error) {
-	ends, err := s.Log.Ends(ctx)
-	if err != nil {
-		return nil, err
-	}
-	from, targets := maps.Clone(ends), map[string]bool{}
-	for tp, end := range ends {
-		if selected(tp.Topic) {
-			from[tp] = max(0, end-sampleRows)
-		}
-	}
-	return targets, s.Log.Read(ctx, from, ends, func(raws []pipeline.Raw) error {
-		outcomes, err := s.checkRaw(ctx, raws, s.Ignore)
-		for i := range outcomes {
-			targets[outcomes[i].Target] = true
-		}
-		return err
-	})
-}
-
-func (r *run) recordExtras(ctx context.Context, g *target) error {
+func (r *run) recordExtras(ctx context.Context, g *target, sharing Sharing) error {
 	for from, confirmed := uint64(0), int64(0); ; {
 		candidates, n := g.unexplained(from, extraBatch)
 		if n == 0 {
@@ -157,7 +144,9 @@ func (r *run) recordExtras(ctx context.Context, g *target) error {
 				return err
 			}
 			for _, w := range rows {
-				if w.Obstacle == "" && !r.Force && (confirmed+later)*10 > g.listed.size {
+				if sharing == MaybeShared {
+					w.Obstacle = "it may belong to another sink, whose targets cannot be checked; see the worker's log"
+				} else if w.Obstacle == "" && !r.Force && (confirmed+later)*10 > g.listed.size {
 					w.Obstacle = NeedsForce
 				}
 			}

@@ -64,8 +64,8 @@ type Plan struct {
 	Foreign map[string]bool
 	// Refused has a sentence about each such connector.
 	Refused []string
-	// Shared returns the targets to which other sinks write.
-	Shared func(ctx context.Context) map[string]bool
+	// Shared reports whether other sinks write to each of some targets.
+	Shared func(ctx context.Context, targets []string) map[string]Sharing
 	// Verified has the time of each target's last result. The oldest is compared first.
 	Verified map[string]time.Time
 	// Progress receives a report after each step.

@@ -106,15 +106,15 @@ func (s *Sink) deliver(ctx context.Context, from *Source, records []data.Record,
 			f.stamp(&b.Raw[i], now)
 		}
 	}
-	return b, s.decode(ctx, b)
+	return b, s.Stages.decode(ctx, b)
 }
 
-func (s *Sink) decode(ctx context.Context, b *pipeline.Batch) error {
+func (s Stages) decode(ctx context.Context, b *pipeline.Batch) error {
 	defer b.Release()
-	if err := s.Stages.Converters.FromRaw(ctx, b); err != nil {
+	if err := s.Converters.FromRaw(ctx, b); err != nil {
 		return err
 	}
-	return s.Stages.Chain.Apply(ctx, b)
+	return s.Chain.Apply(ctx, b)
 }
 
 // outcome is the comparison of one record. A filtered record is [rowcheck.Skipped].
@@ -172,7 +172,7 @@ func (s *Sink) check(ctx context.Context, b *pipeline.Batch, ignore []string) (o
 // checkRaw checks records that were read from Kafka.
 func (s *Sink) checkRaw(ctx context.Context, raws []pipeline.Raw, ignore []string) ([]outcome, error) {
 	b := rawBatch(slices.Clone(raws))
-	if err := s.decode(ctx, b); err != nil {
+	if err := s.Stages.decode(ctx, b); err != nil {
 		return nil, err
 	}
 	return s.check(ctx, b, ignore)

@@ -38,6 +38,8 @@ var partition = connectors.TopicPartition{Topic: "topic"}
 // world models a table, its log, a source task, a topic, a sink task and the copy. It is the run's reader, checker and
 // log, and takes random steps around each of their calls. Both tasks deliver at least once.
 type world struct {
+	rowcheck.Locator // nil: the model has one topic and one sink
+
 	random     *rand.Rand
 	table, dst map[string]string
 	wal, topic []change
@@ -120,7 +122,7 @@ func (w *world) plan(t *testing.T, r Request) Plan {
 	errs, side := &pipeline.Errors{Counters: new(pipeline.Counters)}, pipeline.Side{Converter: converter}
 	stages := Stages{&pipeline.Chain{Errors: errs}, &pipeline.Converters{Key: side, Value: side, Errors: errs}}
 	return Plan{Request: r, Progress: func(Report) {}, Completed: func(Target) {},
-		Shared: func(context.Context) map[string]bool { return nil },
+		Shared: func(context.Context, []string) map[string]Sharing { return nil },
 		Sources: []*Source{{Name: "source", Reader: w, Stages: stages, Tasks: func() int { return 1 },
 			Signal: w.signal}},
 		Sink: &Sink{Checker: w, Stages: stages, Log: w, Reads: func(string) bool { return true }}}

@@ -62,6 +62,30 @@ func (v *VerifyParts) Sink(ctx context.Context, name string, config map[string]s
 		return nil, err
 	}
 	v.closers = append(v.closers, checker.Close)
+	log, err := v.log(name, b, p)
+	return &verify.Sink{Checker: checker, Log: log, Ignore: p.settings.VerifyIgnore, Reads: Subscription(p.config),
+		Stages: verify.Stages{Chain: p.chain, Converters: p.converters}}, err
+}
+
+// Writer builds the parts that show where a sink writes. The built-in class stands in for a jar of the same name.
+func (v *VerifyParts) Writer(ctx context.Context, name string, config map[string]string) (w verify.Writer, _ error) {
+	config = maps.Clone(config)
+	config[connectors.PreferSetting] = "native"
+	connector, b, p, err := buildForVerify[contract.RowSink](ctx, v, name, config, "a JDBC or search sink")
+	if err != nil {
+		return w, err
+	}
+	if w.Locator, err = connector.RowLocator(p.config); err != nil {
+		return w, err
+	}
+	v.closers = append(v.closers, w.Close)
+	w.Stages = verify.Stages{Chain: p.chain, Converters: p.converters}
+	w.Log, err = v.log(name, b, p)
+	return w, err
+}
+
+// log builds a sink's view of Kafka.
+func (v *VerifyParts) log(name string, b *builder, p *parts) (verify.Log, error) {
 	passive := maps.Clone(p.config)
 	passive["consumer.override.allow.auto.create.topics"] = "false"
 	client, err := b.w.lagClient(name, passive)
@@ -77,8 +101,7 @@ func (v *VerifyParts) Sink(ctx context.Context, name string, config map[string]s
 		}
 		return slices.DeleteFunc(topics, func(topic string) bool { return !reads(topic) }), err
 	}
-	return &verify.Sink{Checker: checker, Log: log, Ignore: p.settings.VerifyIgnore, Reads: reads,
-		Stages: verify.Stages{Chain: p.chain, Converters: p.converters}}, nil
+	return log, nil
 }
 
 // Subscription returns a test for the topics that a sink reads and may read. It caches its results, and is not safe

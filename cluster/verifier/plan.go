@@ -66,7 +66,7 @@ func subscribesToPrefix(sink map[string]string, prefix string) bool {
 // plan builds the input of the run.
 func (j *job) plan(ctx context.Context, parts *worker.VerifyParts) (p verify.Plan, err error) {
 	p = verify.Plan{Request: j.status().Request, SpillDir: j.v.o.Worker.SinkBuffers.SpillDir(),
-		Foreign: map[string]bool{}, Verified: map[string]time.Time{}, Shared: j.sharedTargets,
+		Foreign: map[string]bool{}, Verified: map[string]time.Time{},
 		Progress:  func(r verify.Report) { j.update(func(run *cluster.Verification) { run.Report = r }) },
 		Completed: func(t verify.Target) { j.store(ctx, j.entry(targetKey, t.Name, t)) }}
 	for _, t := range j.v.Stored(j.name).Targets {
@@ -75,6 +75,7 @@ func (j *job) plan(ctx context.Context, parts *worker.VerifyParts) (p verify.Pla
 	if p.Sink, err = parts.Sink(ctx, j.name, j.configs.Config(j.name)); err != nil {
 		return p, err
 	}
+	p.Shared = neighbors{j, p.Sink.Checker}.sharing
 	err = j.addSources(ctx, parts, &p)
 	return p, err
 }
@@ -112,25 +113,4 @@ func (j *job) addSources(ctx context.Context, parts *worker.VerifyParts, p *veri
 		return cmp.Or(refusal, rowcheck.Refuse("no source connector of this cluster is known to write to its topics"))
 	}
 	return nil
-}
-
-// sharedTargets returns the targets of the other sinks that connect to the same destination.
-func (j *job) sharedTargets(ctx context.Context) map[string]bool {
-	destination := func(name string) string {
-		url, _, _ := strings.Cut(j.configs.Config(name)["connection.url"], "?")
-		return strings.TrimSpace(url)
-	}
-	out := map[string]bool{}
-	for _, name := range j.configs.Connectors() {
-		if name == j.name || destination(name) != destination(j.name) {
-			continue
-		}
-		parts := &worker.VerifyParts{Config: j.v.o.Worker.Config}
-		if sink, err := parts.Sink(ctx, name, j.configs.Config(name)); err == nil {
-			targets, _ := sink.Targets(ctx, sink.Reads) // a broken sink must not keep this one from being verified
-			maps.Copy(out, targets)
-		}
-		parts.Close()
-	}
-	return out
 }

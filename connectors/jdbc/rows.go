@@ -44,3 +44,12 @@ func (c *SinkConnector) RowChecker(config map[string]string) (rowcheck.Checker, 
 	}
 	return sink.NewChecker(s)
 }
+
+// RowLocator serves troupe verify.
+func (c *SinkConnector) RowLocator(config map[string]string) (rowcheck.Locator, error) {
+	s, err := c.sinkConfig(config)
+	if err != nil {
+		return nil, err
+	}
+	return sink.NewLocator(s)
+}

@@ -32,4 +32,6 @@ type RowSink interface {
 	// RowChecker returns a checker or a refusal, and contacts no server. The connector is not started, and config is
 	// resolved.
 	RowChecker(config map[string]string) (rowcheck.Checker, error)
+	// RowLocator is like RowChecker, but also accepts the configurations that cannot be verified.
+	RowLocator(config map[string]string) (rowcheck.Locator, error)
 }

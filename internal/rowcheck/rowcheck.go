@@ -93,8 +93,23 @@ type Shape struct {
 	Columns map[string]data.Value // by the names that [Checker.Check] reports and ignores
 }
 
+// Locator finds the tables or indices to which a sink writes. Only Storage contacts the destination.
+type Locator interface {
+	// System names the kind of destination. Sinks of different systems share no target.
+	System() string
+	// TargetOf returns the target of a record that has passed the sink's transforms, or "".
+	TargetOf(ctx context.Context, record data.Record) string
+	// TopicTarget returns the likely target of a topic's records, or "".
+	TopicTarget(topic string) string
+	// Storage returns an id for each physical table or index behind a target that has been returned. The ids are the
+	// same through every address, login and alias, but may change when the server restarts.
+	Storage(ctx context.Context, target string) ([]string, error)
+	Close()
+}
+
 // Checker compares records with a sink's destination. It writes only to temporary tables.
 type Checker interface {
+	Locator
 	// Check returns one result for each record, which has passed the sink's converters and transforms. Records may
 	// have different targets and repeat keys. Columns in ignore are not compared.
 	Check(ctx context.Context, records []data.Record, ignore []string) ([]Check, error)
@@ -106,7 +121,6 @@ type Checker interface {
 	Rows(ctx context.Context, target string, each func(RowID) error) error
 	// Values splits an id into the text of each key column.
 	Values(target string, id RowID) []string
-	Close()
 }
 
 type refusal struct{ error }

@@ -21,7 +21,7 @@ import (
 // joins that with the target. The server therefore rounds, pads and parses both sides alike.
 type checker struct {
 	c        Config
-	session  comparer
+	session  comparer // nil in a locator for SQL Server
 	tables   tables
 	events   *events // nil unless the class is Debezium's
 	findings findings
@@ -50,22 +50,30 @@ func NewChecker(c Config) (rowcheck.Checker, error) {
 	case c.Mode == "update":
 		return nil, rowcheck.Refuse("the sink has insert.mode=update, so it does not copy every row")
 	}
+	k, err := newChecker(c)
+	if err != nil {
+		return nil, err
+	}
+	if k.session == nil {
+		return nil, rowcheck.Refuse("tables in %s cannot be verified", c.dialect().name)
+	}
+	return k, nil
+}
+
+func newChecker(c Config) (*checker, error) {
 	k := &checker{c: c, targets: map[string]*checkedTarget{}, inserts: c.Mode != "upsert"}
 	k.c.Mode = "insert"
 	s, err := newSession(&k.c)
 	if err != nil {
 		return nil, err
 	}
-	var ok bool
-	if k.session, ok = s.(comparer); !ok {
-		return nil, rowcheck.Refuse("tables in %s cannot be verified", c.dialect().name)
-	}
+	k.session, _ = s.(comparer)
 	k.tables = newTables(&k.c, s, slog.New(slog.DiscardHandler), &k.findings)
 	k.events = newEvents(&k.tables, nil)
 	return k, nil
 }
 
-func (k *checker) Close() { k.session.close() }
+func (k *checker) Close() { k.tables.session.close() }
 
 // failed classifies an error, and closes the connection, which drops the temporary table. It returns nil for nil.
 func (k *checker) failed(d *target, err error) error {

@@ -21,6 +21,8 @@ type comparer interface {
 	// keyText returns the expression for a value's exact text, or NULL. Bytes become \x and hexadecimal digits.
 	keyText(tc *tableColumn, value string) string
 	concat(texts []string) string
+	// storageIDs implements [rowcheck.Locator.Storage]. It connects if necessary.
+	storageIDs(ctx context.Context, d *target) ([]string, error)
 }
 
 var _ = []comparer{(*postgres)(nil), (*mySQL)(nil), (*sqLite)(nil)}

@@ -89,6 +89,24 @@ func (c *Client) KeepsSources(ctx context.Context, name string) (bool, error) {
 	return keeps, err
 }
 
+// IndexIDs returns the UUIDs of the indices behind a name, or none if it does not exist.
+func (c *Client) IndexIDs(ctx context.Context, name string) (ids []string, _ error) {
+	var indices map[string]struct {
+		Settings struct{ Index struct{ UUID string } }
+	}
+	err := c.inspect(ctx, http.MethodGet, path(name), nil, &indices)
+	if ProblemOf(err).Type == indexMissing {
+		return nil, nil
+	}
+	for _, index := range indices {
+		if index.Settings.Index.UUID == "" {
+			return nil, errUnsupported
+		}
+		ids = append(ids, index.Settings.Index.UUID)
+	}
+	return ids, err
+}
+
 // HasDocuments reports whether an index is known to have a document.
 func (c *Client) HasDocuments(ctx context.Context, name string) (bool, error) {
 	var response struct{ Count int64 }

@@ -44,6 +44,19 @@ func (c *Connector) RowChecker(config map[string]string) (rowcheck.Checker, erro
 	case s.IgnoreKey.All && s.IgnoredKeyID != settings.KeyID:
 		return nil, refuseIDs(settings.KeyIgnoreKey)
 	}
+	return newChecker(s)
+}
+
+// RowLocator implements [contract.RowSink].
+func (c *Connector) RowLocator(config map[string]string) (rowcheck.Locator, error) {
+	s, err := c.class.Parse(config)
+	if err != nil {
+		return nil, err
+	}
+	return newChecker(s)
+}
+
+func newChecker(s *settings.Config) (rowcheck.Checker, error) {
 	client, err := server.New(s)
 	if err != nil {
 		return nil, err
@@ -58,6 +71,22 @@ func refuseIDs(setting string) error {
 }
 
 func (k *checker) Close() { k.client.Close() }
+
+func (k *checker) System() string { return "search" }
+
+func (k *checker) TargetOf(_ context.Context, r data.Record) string { return k.TopicTarget(r.Topic) }
+
+func (k *checker) TopicTarget(topic string) string {
+	t, err := document.NewTarget(k.config, topic)
+	if err != nil {
+		return ""
+	}
+	return t.Name
+}
+
+func (k *checker) Storage(ctx context.Context, target string) ([]string, error) {
+	return k.client.IndexIDs(ctx, target)
+}
 
 // expectation is a record as the task would send it. Its result is Equal for a write that is yet to be compared.
 type expectation struct {
