@@ -190,20 +190,24 @@ func (s *Sink) checkSent(ctx context.Context, t *table, records []data.Record, f
 	return s.check(ctx, b, t.ignore)
 }
 
-// compare checks source rows. A row is equal if either of its forms is.
+// compare checks source rows. A row is equal if one of its forms is.
 func (s *Sink) compare(ctx context.Context, t *table, rows []rowcheck.SourceRow) ([]outcome, error) {
 	out, err := s.checkSent(ctx, t, asSnapshot.of(rows), asSnapshot)
 	if err != nil {
 		return nil, err
 	}
 	var changed []*outcome
-	var updates []data.Record
+	var others []data.Record
 	for i := range out {
-		if out[i].Result == rowcheck.Changed {
-			changed, updates = append(changed, &out[i]), append(updates, rows[i].AsUpdate)
+		if out[i].Result != rowcheck.Changed {
+			continue
+		}
+		changed, others = append(changed, &out[i]), append(others, rows[i].AsUpdate)
+		if first := rows[i].First; first != nil {
+			changed, others = append(changed, &out[i]), append(others, *first)
 		}
 	}
-	again, err := s.checkSent(ctx, t, updates, asUpdate)
+	again, err := s.checkSent(ctx, t, others, asUpdate)
 	for i, o := range again {
 		if o.Result == rowcheck.Equal || o.Result == rowcheck.Changed && len(o.Columns) < len(changed[i].Columns) {
 			*changed[i] = o

@@ -38,11 +38,11 @@ func (v *VerifyParts) Source(ctx context.Context, name string, config map[string
 	if err != nil {
 		return nil, err
 	}
-	var jar string
+	env := rowcheck.Environment{Kafka: kafkaprops.Connection(kafkaprops.ProducerProps(b.w.Props, p.config, ""))}
 	if b.plugin.Yields != nil {
-		jar = v.Config.Registry.InstalledVersion(ctx, b.plugin.Class)
+		env.Jar = v.Config.Registry.InstalledVersion(ctx, b.plugin.Class)
 	}
-	reader, err := connector.RowReader(jar, p.config)
+	reader, err := connector.RowReader(env, p.config)
 	if err != nil {
 		return nil, err
 	}

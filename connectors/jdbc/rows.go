@@ -17,7 +17,7 @@ var (
 )
 
 // RowReader serves troupe verify.
-func (c *SourceConnector) RowReader(_ string, config map[string]string) (rowcheck.Reader, error) {
+func (c *SourceConnector) RowReader(_ rowcheck.Environment, config map[string]string) (rowcheck.Reader, error) {
 	s, err := parse(c.sourceDef(), config)
 	if err != nil {
 		return nil, err

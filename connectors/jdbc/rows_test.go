@@ -61,7 +61,7 @@ func (r rowsRig) scan() (table string, rows []rowcheck.SourceRow) {
 	if r.kind == dbtest.KindMariaDB || r.kind == dbtest.KindMySQL {
 		config[catalogKey] = r.server.Name
 	}
-	reader, err := (&SourceConnector{vendor: confluent}).RowReader("", config)
+	reader, err := (&SourceConnector{vendor: confluent}).RowReader(rowcheck.Environment{}, config)
 	r.must(err)
 	defer reader.Close()
 	tables, err := reader.Tables(r.Context())
@@ -302,7 +302,8 @@ func TestUnverifiableSettingsAreRefused(t *testing.T) {
 	}
 	for _, settings := range []string{"query=SELECT(1)", "query.suffix=x", "mode=timestamp timestamp.initial=-1",
 		sqlServer} {
-		if _, err := (&SourceConnector{vendor: confluent}).RowReader("", r.config(settings)); !rowcheck.Refused(err) {
+		_, err := (&SourceConnector{vendor: confluent}).RowReader(rowcheck.Environment{}, r.config(settings))
+		if !rowcheck.Refused(err) {
 			t.Errorf("%s: %v", settings, err)
 		}
 	}

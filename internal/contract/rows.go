@@ -10,8 +10,8 @@ import (
 // RowSource is a built-in source connector whose rows troupe verify can read.
 type RowSource interface {
 	// RowReader returns a reader or a refusal, and contacts no server. The connector is not started, and config is
-	// resolved. jar is the version of the installed jar that the connector replaces, or "".
-	RowReader(jar string, config map[string]string) (rowcheck.Reader, error)
+	// resolved.
+	RowReader(env rowcheck.Environment, config map[string]string) (rowcheck.Reader, error)
 }
 
 // VerifiedTask is a built-in source task that accepts only the signals of troupe verify.

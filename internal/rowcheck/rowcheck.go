@@ -31,6 +31,14 @@ type Table struct {
 type SourceRow struct {
 	Key                Key
 	Snapshot, AsUpdate data.Record
+	// First is the row in the source's first snapshot, if that has columns which all later records lack.
+	First *data.Record
+}
+
+// Environment is what a source's task would get from its worker.
+type Environment struct {
+	Jar   string            // the version of the installed jar that the connector replaces, or ""
+	Kafka map[string]string // the properties with which its producer selects the cluster and logs in
 }
 
 // Reader reads a source's tables. Each call uses a view of its own.

@@ -14,14 +14,14 @@ import (
 // RowSource is the optional method of a [Database] whose rows troupe verify can read.
 type RowSource interface {
 	// RowReader opens no connection. The run has neither a task nor an emitter.
-	RowReader(r *Run) rowcheck.Reader
+	RowReader(r *Run, env rowcheck.Environment) rowcheck.Reader
 }
 
 var _ contract.RowSource = (*connector)(nil)
 
 // RowReader implements [contract.RowSource].
-func (c *connector) RowReader(jar string, config map[string]string) (rowcheck.Reader, error) {
-	config, err := withRelease(config, jar)
+func (c *connector) RowReader(env rowcheck.Environment, config map[string]string) (rowcheck.Reader, error) {
+	config, err := withRelease(config, env.Jar)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func (c *connector) RowReader(jar string, config map[string]string) (rowcheck.Re
 		return nil, rowcheck.Refuse("the source's skipped.operations omits inserts or updates")
 	}
 	log := slog.New(slog.DiscardHandler)
-	return source.RowReader(&Run{Settings: s, Log: log, Metrics: s.metrics, ctx: context.Background()}), nil
+	return source.RowReader(&Run{Settings: s, Log: log, Metrics: s.metrics, ctx: context.Background()}, env), nil
 }
 
 // TopicOf returns a table's topic.

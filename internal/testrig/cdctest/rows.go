@@ -21,7 +21,8 @@ func (k *Task) must(err error) {
 // RowReader returns a reader with the task's configuration, and its tables.
 func (k *Task) RowReader() (rowcheck.Reader, []rowcheck.Table) {
 	k.t.Helper()
-	reader, err := k.plugin.NewConnector().(contract.RowSource).RowReader("", k.config)
+	env := rowcheck.Environment{Kafka: k.Context.Kafka}
+	reader, err := k.plugin.NewConnector().(contract.RowSource).RowReader(env, k.config)
 	k.must(err)
 	k.t.Cleanup(reader.Close)
 	tables, err := reader.Tables(k.t.Context())

@@ -73,6 +73,7 @@ type Selection struct {
 	Statement string // replaces the whole query; the Scan then has no order
 	Condition string
 	KeyColumn string // replaces the primary key as the order
+	First     bool   // includes the columns that only the first snapshot sends
 }
 
 // Key is the value of a row's order columns, in a form that only the database's part interprets. It comes back from

@@ -27,8 +27,8 @@ type KeyedScan interface {
 }
 
 // openKeyed opens a table in the connection's view.
-func openKeyed(ctx context.Context, conn Conn, id cdc.TableID) (KeyedScan, error) {
-	scan, err := conn.Open(ctx, id, Selection{})
+func openKeyed(ctx context.Context, conn Conn, id cdc.TableID, selection Selection) (KeyedScan, error) {
+	scan, err := conn.Open(ctx, id, selection)
 	if err != nil {
 		return nil, err
 	}

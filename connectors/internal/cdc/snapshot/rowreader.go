@@ -31,6 +31,8 @@ type readTable struct {
 	id   cdc.TableID
 	scan KeyedScan // the latest; nil until the table has been opened
 	rows int       // how many are expected to fit into a chunk
+	// streamed is the table as the stream has it. The scan also reads the columns that it omits.
+	streamed *cdc.Table
 }
 
 // NewReader returns a reader of the captured tables.
@@ -91,12 +93,17 @@ func (r *rowReader) inView(ctx context.Context, table string, read func(*readTab
 	if _, err := r.conn.Begin(ctx); err != nil {
 		return err
 	}
-	scan, err := openKeyed(ctx, r.conn, t.id)
+	scan, err := openKeyed(ctx, r.conn, t.id, Selection{})
 	if err != nil {
 		return err
 	}
 	if t.scan != nil && t.scan.Order().Signature != scan.Order().Signature {
 		return fmt.Errorf("the table %s or its primary key was replaced during the run", table)
+	}
+	if t.streamed = scan.Table(); len(t.streamed.Omitted) > 0 {
+		if scan, err = openKeyed(ctx, r.conn, t.id, Selection{First: true}); err != nil {
+			return err
+		}
 	}
 	t.scan = scan
 	if err := read(t); err != nil {
@@ -123,8 +130,13 @@ func (r *rowReader) forms(t *readTable) func(*Row) rowcheck.SourceRow {
 	first := cdc.NewBuilder(r.run.Settings, r.db.Source(t.id))
 	streamed := first.Varied()
 	return func(row *Row) rowcheck.SourceRow {
-		return rowcheck.SourceRow{Key: rowcheck.Key(row.Key), Snapshot: first.Record(cdc.Read, row.Table, row.Values),
-			AsUpdate: streamed.Record(cdc.Update, row.Table, row.Values)}
+		out, table := rowcheck.SourceRow{Key: rowcheck.Key(row.Key)}, row.Table
+		if len(t.streamed.Omitted) > 0 {
+			out.First, table = new(first.Record(cdc.Read, table, row.Values)), t.streamed
+		}
+		out.Snapshot = first.Record(cdc.Read, table, row.Values)
+		out.AsUpdate = streamed.Record(cdc.Update, table, row.Values)
+		return out
 	}
 }
 
@@ -178,7 +190,7 @@ func (r *rowReader) Lookup(ctx context.Context, table string, keys []rowcheck.Ke
 func (r *rowReader) Deletion(table string, key rowcheck.Key) []data.Record {
 	t := r.tables[table]
 	row, err := t.scan.KeyRow(Key(key))
-	schema := t.scan.Table()
+	schema := t.streamed
 	if key == "" {
 		row = make([]data.Value, len(schema.Columns))
 	} else if err != nil {

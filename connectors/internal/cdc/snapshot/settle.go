@@ -161,7 +161,7 @@ func (bs *barriers) read(ctx context.Context, conn Conn, b *barrier) error {
 	if b.view, err = bs.begin(ctx, conn); err != nil {
 		return err
 	}
-	scan, err := openKeyed(ctx, conn, t.ID)
+	scan, err := openKeyed(ctx, conn, t.ID, Selection{})
 	if err != nil {
 		return err
 	}

@@ -29,7 +29,8 @@ type Store interface {
 	Close() error
 }
 
-func usesFile(settings map[string]string) bool {
+// UsesFile reports whether the history is a file on the node of the task.
+func UsesFile(settings map[string]string) bool {
 	return strings.HasSuffix(strings.TrimSpace(settings[classSetting]), ".FileSchemaHistory")
 }
 
@@ -45,13 +46,13 @@ func client(settings map[string]string, kind kafkaprops.Kind) kafkaprops.Client 
 // Validate checks a connector's history settings. Its error joins values of type *configdef.Error.
 func Validate(settings map[string]string) error {
 	required := topicSetting
-	if usesFile(settings) {
+	if UsesFile(settings) {
 		required = fileSetting
 	}
 	if strings.TrimSpace(settings[required]) == "" {
 		return configdef.ErrorOn(required, "%s is required: the connector stores table definitions there", required)
 	}
-	if usesFile(settings) {
+	if UsesFile(settings) {
 		return nil
 	}
 	return errors.Join(client(settings, kafkaprops.Producer).Validate(),
@@ -63,7 +64,7 @@ func Open(settings map[string]string, tc connectors.Context) (Store, error) {
 	if err := Validate(settings); err != nil {
 		return nil, err
 	}
-	if usesFile(settings) {
+	if UsesFile(settings) {
 		return &file{path: strings.TrimSpace(settings[fileSetting])}, nil
 	}
 	return &topic{name: strings.TrimSpace(settings[topicSetting]), settings: settings, tc: tc}, nil

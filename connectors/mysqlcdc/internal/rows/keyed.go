@@ -19,17 +19,21 @@ import (
 	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/ddl"
 	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/history"
 	"github.com/troupeio/troupe/connectors/mysqlcdc/internal/server"
+	"github.com/troupeio/troupe/internal/contract"
+	"github.com/troupeio/troupe/internal/rowcheck"
 )
 
 var _ snapshot.KeyedScan = (*scan)(nil)
 
-// ConnectDetached opens a connection whose views cannot be compared with a stream.
-func ConnectDetached(ctx context.Context, r *cdc.Run, srv *server.Server) (snapshot.Conn, error) {
+// ConnectDetached opens a connection whose views cannot be compared with a stream. kafka is the connection for a
+// schema history that names no servers.
+func ConnectDetached(ctx context.Context, r *cdc.Run, srv *server.Server, kafka map[string]string,
+) (snapshot.Conn, error) {
 	described, err := catalog.ReadServer(ctx, srv.DB())
 	if err != nil {
 		return nil, srv.Classify(err)
 	}
-	store, err := history.Open(r.Settings.Raw, logContext{log: r.Log})
+	store, err := history.Open(r.Settings.Raw, historyContext{log: r.Log, kafka: kafka})
 	if err != nil {
 		return nil, err
 	}
@@ -38,19 +42,30 @@ func ConnectDetached(ctx context.Context, r *cdc.Run, srv *server.Server) (snaps
 	if err != nil {
 		return nil, err
 	}
-	// The history adds only declared types, such as BOOLEAN. One that needs the task's connection to Kafka cannot be
-	// read, and the server's types then apply.
-	_, _ = c.Recover(ctx, func(map[string]any) bool { return true })
+	// The history adds only declared types, such as BOOLEAN.
+	found, err := c.Recover(ctx, func(map[string]any) bool { return true })
+	if err != nil {
+		return nil, err
+	}
+	if !found && history.UsesFile(r.Settings.Raw) &&
+		!strings.EqualFold(strings.TrimSpace(r.Settings.Raw[column.TypesSetting]), "stored") {
+		return nil, rowcheck.Refuse("its schema history file, which decides the types of fields, is missing on the " +
+			"sink's node; wait until the source has started, or place both connectors on one node")
+	}
 	return (&database{run: r, server: srv, catalog: c}).Connect(ctx)
 }
 
-// logContext stands in for a task's context, of which a history uses only the log.
-type logContext struct {
+// historyContext has the parts of a task's context that a history uses.
+type historyContext struct {
 	connectors.Context
-	log *slog.Logger
+	log   *slog.Logger
+	kafka map[string]string
 }
 
-func (c logContext) Log() *slog.Logger { return c.log }
+var _ contract.Connected = historyContext{}
+
+func (c historyContext) Log() *slog.Logger                  { return c.log }
+func (c historyContext) KafkaConnection() map[string]string { return c.kafka }
 
 func (s *scan) Only(keys []snapshot.Key) (snapshot.Scan, error) {
 	terms := make([]string, len(keys))

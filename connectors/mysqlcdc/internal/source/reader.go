@@ -17,8 +17,8 @@ import (
 var _ cdc.RowSource = (*Database)(nil)
 
 // RowReader implements [cdc.RowSource].
-func (d *Database) RowReader(r *cdc.Run) rowcheck.Reader {
-	return snapshot.NewReader(r, &detached{r, d.server, origin.New(d.settings)})
+func (d *Database) RowReader(r *cdc.Run, env rowcheck.Environment) rowcheck.Reader {
+	return snapshot.NewReader(r, &detached{r, d.server, origin.New(d.settings), env.Kafka})
 }
 
 // detached implements [snapshot.Detached].
@@ -26,6 +26,7 @@ type detached struct {
 	run    *cdc.Run
 	server server.Config
 	origin *origin.Builder
+	kafka  map[string]string
 }
 
 func (d *detached) Connect(ctx context.Context) (snapshot.Conn, error) {
@@ -33,7 +34,7 @@ func (d *detached) Connect(ctx context.Context) (snapshot.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn, err := rows.ConnectDetached(ctx, d.run, srv)
+	conn, err := rows.ConnectDetached(ctx, d.run, srv, d.kafka)
 	if err != nil {
 		srv.Close()
 		return nil, err

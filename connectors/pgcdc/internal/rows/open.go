@@ -89,7 +89,7 @@ func (c *conn) Open(ctx context.Context, id cdc.TableID, selection snapshot.Sele
 		return c.last, nil
 	}
 	s := &scan{conn: c, id: id, definition: d, selection: selection}
-	if s.table, err = c.db.catalog.Load(ctx, c.pg, d.oid, c.first); err != nil {
+	if s.table, err = c.db.catalog.Load(ctx, c.pg, d.oid, c.first || selection.First); err != nil {
 		return nil, c.wrap(err, id)
 	}
 	if selection.Statement != "" {

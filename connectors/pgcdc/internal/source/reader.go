@@ -16,7 +16,7 @@ import (
 var _ cdc.RowSource = (*Database)(nil)
 
 // RowReader implements [cdc.RowSource].
-func (d *Database) RowReader(r *cdc.Run) rowcheck.Reader {
+func (d *Database) RowReader(r *cdc.Run, _ rowcheck.Environment) rowcheck.Reader {
 	return snapshot.NewReader(r, &detached{r, d.server, newOrigin(d.settings, d.server.Database)})
 }
 
