@@ -169,6 +169,8 @@ func (db *database) contents(table string) ([][]string, error) {
 			form = "CAST(CONVERT_TZ(%s, @@time_zone, '+00:00') AS DATETIME(6))"
 		case kind == "datetime":
 			form = "CAST(%s AS DATETIME(6))"
+		case kind == "inet":
+			form = "abbrev(%s)"
 		case kind == "boolean":
 			form = "%s::int"
 		case db.isPostgres() && !slices.Contains([]string{"bytea", "character", "double precision"}, kind):

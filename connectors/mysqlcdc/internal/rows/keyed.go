@@ -126,6 +126,8 @@ func (s *scan) KeyOf(values []string) (key snapshot.Key) {
 		case k.class() == octets:
 			decoded, err := hex.DecodeString(strings.TrimPrefix(text, `\x`))
 			value, ok = decoded, err == nil
+		case k.dataType == "timestamp":
+			value = []byte(strings.TrimSuffix(text, "+00")) // PostgreSQL's form of UTC
 		case k.dataType == "enum":
 			i := slices.Index(s.table.Def.Columns[s.order.Columns[n]].Labels, text)
 			value, ok = strconv.AppendInt(nil, int64(i+1), 10), i >= 0

@@ -3,8 +3,10 @@ package rows
 import (
 	"bytes"
 	"context"
+	"net/netip"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/google/uuid"
@@ -53,17 +55,45 @@ func (s *scan) KeyRow(k snapshot.Key) ([]data.Value, error) {
 
 // checkedTypes are the first words of the types that take any text, or whose conversion in KeyRow checks it.
 var checkedTypes = []string{"smallint", "integer", "bigint", "numeric", "text", "character", "bpchar", "citext",
-	"bytea", "date", "timestamp"}
+	"bytea", "date", "timestamp", "time"}
+
+// booleans maps the texts that destinations have for a boolean to the server's.
+var booleans = map[string]string{"t": "t", "true": "t", "1": "t", "f": "f", "false": "f", "0": "f"}
 
 func (s *scan) KeyOf(values []string) (key snapshot.Key) {
 	for i, value := range values {
-		typ, _, _ := strings.Cut(strings.TrimPrefix(s.keys[i].suffix, "::"), " ")
-		if id, err := uuid.Parse(value); typ == "uuid" && err == nil {
-			value = id.String()
-		} else if !slices.Contains(checkedTypes, typ) || !utf8.ValidString(value) {
+		value, ok := s.keyText(i, value)
+		if !ok {
 			return nil
 		}
 		key = append(append(key, value...), 0)
 	}
 	return key
+}
+
+// keyText returns the server's form of a destination's text for the nth key column. It reports false if the server
+// might reject the text.
+func (s *scan) keyText(n int, text string) (string, bool) {
+	typ, rest, _ := strings.Cut(strings.TrimPrefix(s.keys[n].suffix, "::"), " ")
+	switch typ {
+	case "uuid":
+		id, err := uuid.Parse(text)
+		return id.String(), err == nil
+	case "boolean":
+		return booleans[text], booleans[text] != ""
+	case "inet":
+		address, err := netip.ParseAddr(text)
+		_, prefixErr := netip.ParsePrefix(text)
+		return text, err == nil && address.Zone() == "" || prefixErr == nil
+	case "timestamp":
+		if _, err := time.Parse(time.DateTime, text); err == nil && rest == "with time zone" {
+			text += "+00" // a destination without zones has UTC
+		}
+	}
+	if schema := s.table.Core.Columns[s.order.Columns[n]].Schema; schema != nil {
+		if labels, isEnum := schema.Param("allowed"); isEnum {
+			return text, slices.Contains(strings.Split(labels, ","), text)
+		}
+	}
+	return text, slices.Contains(checkedTypes, typ) && utf8.ValidString(text)
 }
