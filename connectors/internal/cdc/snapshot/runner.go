@@ -75,7 +75,6 @@ func New(r *cdc.Run, p cdc.Plan, db Database) *Runner {
 	s := &Runner{resumed: p.Resume, core: &core{run: r, db: db, notifier: notify.New(r), limits: defaultLimits,
 		wanted: r.Settings.Patterns("snapshot.include.collection.list"), wake: make(chan struct{}, 1)}}
 	s.requests = newRequests(s.core)
-	s.barriers.requests = s.requests
 	s.state.completion = !r.Settings.Dialect.Binlog
 	s.state.signals, s.state.repairs = readReceipts(r.Offset), r.Repairs()
 	if signal.Enabled(r.Settings, signal.KafkaChannel) {
@@ -91,6 +90,7 @@ func New(r *cdc.Run, p cdc.Plan, db Database) *Runner {
 		r.RowsMissing(cdc.AllTables, "the offset's list of requested snapshots is damaged")
 	}
 	s.coverage = newCoverage(s.requests)
+	s.barriers.requests, s.barriers.coverage = s.requests, s.coverage
 	s.publish()
 	return s
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/internal/cdc"
+	"github.com/troupeio/troupe/connectors/internal/cdc/roster"
 	"github.com/troupeio/troupe/internal/capture"
 )
 
@@ -35,9 +36,10 @@ type barrier struct {
 // barriers handles the signals of troupe verify.
 type barriers struct {
 	requests
-	known   []*barrier  // owned by the handler of signals
-	waiting []*barrier  // owned by the holder of the emitter
-	delayed atomic.Bool // by a snapshot
+	coverage *Coverage
+	known    []*barrier  // owned by the handler of signals
+	waiting  []*barrier  // owned by the holder of the emitter
+	delayed  atomic.Bool // by a snapshot
 }
 
 // handle starts or continues a signal.
@@ -120,7 +122,7 @@ func (bs *barriers) advance(ctx context.Context) error {
 			return ctx.Err()
 		case b.err != nil:
 			bs.disconnect()
-		case !b.view.Reached():
+		case !b.view.Reached(), bs.expectsSnapshot():
 			i++
 			continue
 		default:
@@ -134,8 +136,20 @@ func (bs *barriers) advance(ctx context.Context) error {
 	return nil
 }
 
-// open takes the barrier's view.
+// expectsSnapshot reports whether a new or altered table may be about to get an automatic snapshot.
+func (bs *barriers) expectsSnapshot() bool {
+	return bs.run.Settings.Values.Bool(cdc.NewTablesSetting) && !bs.state.queue.Paused &&
+		bs.coverage.roster.Count(roster.Created, roster.Altered) > 0
+}
+
+// open takes the barrier's view. A settle first finds the migrations that the periodic survey has yet to notice.
 func (bs *barriers) open(ctx context.Context, b *barrier) error {
+	if b.resend == nil && bs.coverage.surveyor != nil && bs.run.Settings.Values.Bool(cdc.NewTablesSetting) {
+		if err := bs.coverage.survey(ctx); err != nil {
+			return err
+		}
+		bs.coverage.update()
+	}
 	conn, err := bs.connection(ctx)
 	if err != nil {
 		return err
