@@ -45,8 +45,22 @@ func TestVerifyCopy(t *testing.T) {
 	p.troupe(0, "repaired", "verify", p.sink, "--table", "unused", "--repair", "--force")
 	p.troupe(1, "no table named", "verify", p.sink, "--table", "other")
 	p.troupe(1, "is a source", "verify", p.source)
+	p.cancelBlockedRun()
 	p.troupe(0, "", "pause", p.sink)
 	p.troupe(1, "incomplete: connector "+p.sink+" is paused", "verify", p.sink)
+}
+
+// cancelBlockedRun cancels a run that waits for a lock in a PostgreSQL copy.
+func (p *pair) cancelBlockedRun() {
+	lock, err := p.to.server.Open(p.t).BeginTx(p.t.Context(), nil)
+	must(p.t, err)
+	_, err = lock.ExecContext(p.t.Context(), "LOCK items")
+	must(p.t, err)
+	p.troupe(0, "", "verify", p.sink, "--no-wait")
+	p.to.await("SELECT count(*) FROM pg_locks WHERE NOT granted AND relation = 'items'::regclass")
+	p.troupe(0, "", "verify", p.sink, "--cancel")
+	p.troupe(1, "the run was canceled", "verify", p.sink, "--last")
+	must(p.t, lock.Rollback())
 }
 
 // TestVerifyLosses loses changes of a PostgreSQL in each part of the pipeline.
@@ -178,4 +192,34 @@ func (p *pair) repairInterrupted() {
 		p.t.Errorf("after the kill the run is %+v", run)
 	}
 	p.troupe(0, "", "verify", p.sink, "--repair")
+}
+
+// TestVerifyDeclaredTypes has a BOOLEAN and a REAL that only the schema history knows.
+func TestVerifyDeclaredTypes(t *testing.T) {
+	tier.Proof(t)
+	p := newPair(t, startNode(t, false), startDatabase(t, dbtest.KindMariaDB), sharedDatabase(t, dbtest.KindPostgreSQL))
+	p.fill("items", 1)
+	p.capture("", "table.include.list", p.from.server.Name+".items", "database.user", p.from.server.User,
+		"database.server.id", "77", "schema.history.internal.kafka.topic", p.name+"-history",
+		"troupe.column.types", "declared")
+	p.write("items", "auto.evolve", "true")
+	p.expect()
+	p.to.execute("ALTER TABLE items ADD ratio float8")
+	p.from.execute("ALTER TABLE items ADD flag BOOLEAN, ADD ratio REAL",
+		"UPDATE items SET flag = 2, ratio = 0.123456789")
+	p.expect()
+	p.to.execute("UPDATE items SET flag = false")
+	p.expect("id=0 changed sink flag")
+}
+
+// TestVerifyAfterMigration starts runs before the source has noticed that a table needs another snapshot.
+func TestVerifyAfterMigration(t *testing.T) {
+	tier.Proof(t)
+	p := newPair(t, startNode(t, false), startDatabase(t, dbtest.KindPostgreSQL), sharedDatabase(t, dbtest.KindMariaDB))
+	p.fill("items", 3)
+	p.copy("items")
+	for i := range 4 {
+		p.from.execute(fmt.Sprintf("ALTER TABLE items ADD c%d int DEFAULT 5", i))
+		p.expect()
+	}
 }

@@ -1,6 +1,7 @@
 package cdc
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -11,6 +12,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupeio/troupe/actors/verify"
 	"github.com/troupeio/troupe/cmd/dev/devregistry"
@@ -27,8 +30,8 @@ func TestVerifyChains(t *testing.T) {
 	tier.Proof(t)
 	n, from := startNode(t, false), startDatabase(t, dbtest.KindPostgreSQL, "max_replication_slots=20")
 	for table, test := range map[string]func(*pair, string){"transformed": verifyTransformed, "avro": verifyAvro,
-		"merged": verifyMerged, "shared": verifyShared, "collated": verifyCollated, "polled": verifyPolled,
-		"indexed": verifyIndexed, "refused": verifyRefused} {
+		"merged": verifyMerged, "collated": verifyCollated, "polled": verifyPolled,
+		"opensearch": verifyIndexed, "elasticsearch": verifyIndexed, "refused": verifyRefused} {
 		t.Run(table, func(t *testing.T) {
 			own, source := *n, *from
 			own.Worker, source.t = n.For(t), t
@@ -108,20 +111,6 @@ func verifyMerged(p *pair, table string) {
 	p.expect("id=1 collision ", "id=1 collision ")
 }
 
-// verifyShared has two sinks write to one table. A repair must not delete the other's rows.
-func verifyShared(p *pair, table string) {
-	p.addSibling(table)
-	other := *p
-	other.sink += "2"
-	p.write(table, "topics.regex", p.name+`\.public\.`+table)
-	p.expect()
-	other.write(table, "topics.regex", p.name+`\.public\.`+table+"2")
-	p.troupe(0, "another sink also writes", "verify", other.sink, "--repair", "--force")
-	if rows := p.to.number("SELECT count(*) FROM " + table); rows != 60 {
-		p.t.Errorf("the table has %d rows", rows)
-	}
-}
-
 func verifyCollated(p *pair, table string) {
 	p.from.execute("ALTER TABLE "+table+" ALTER id TYPE text USING chr(97 + id % 5) || id",
 		"INSERT INTO "+table+" VALUES ('Z', 0, ''), ('_', 0, ''), ('é', 0, '')")
@@ -150,9 +139,12 @@ func verifyPolled(p *pair, table string) {
 	p.troupe(0, "1 kept", "verify", p.sink)
 }
 
+// verifyIndexed writes to the server that the table is named after. Only the snapshot has the generated column.
 func verifyIndexed(p *pair, table string) {
-	search := searchtest.Shared(p.t, searchtest.OpenSearch)
+	search := searchtest.Shared(p.t, searchtest.Kind(table))
+	p.from.execute("ALTER TABLE " + table + " ADD twice int GENERATED ALWAYS AS (2 * n) STORED")
 	index := search.Name(p.t)
+	search.Do(p.t, "PUT", "/"+index, "") // a search fails while an index is being created
 	plain := []string{"key.converter.schemas.enable", "false", "value.converter.schemas.enable", "false"}
 	p.capture(table, append(plain, "transforms", "unwrap,key,route",
 		"transforms.unwrap.type", "io.debezium.transforms.ExtractNewRecordState",
@@ -160,22 +152,34 @@ func verifyIndexed(p *pair, table string) {
 		"transforms.key.type", "org.apache.kafka.connect.transforms.ExtractField$Key", "transforms.key.field", "id",
 		"transforms.route.type", "RegexRouter", "transforms.route.regex", ".+",
 		"transforms.route.replacement", index)...)
-	p.node.Put(p.sink, withSchemas(append(plain, "topics", index, "connection.url", search.URL, "schema.ignore", "true",
+	sink := withSchemas(append(plain, "topics", index, "connection.url", search.URL, "schema.ignore", "true",
 		"connector.class", "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector",
-		"behavior.on.null.values", "delete")...))
+		"behavior.on.null.values", "delete")...)
+	p.node.Put(p.sink, sink)
 	harness.Eventually(p.t, func() string { return unless(len(search.Documents(p.t, index)) == 30, "no documents") })
+	p.from.execute("UPDATE " + table + " SET n = -n WHERE id < 3")
 	p.expect()
 	want := search.Documents(p.t, index)
 	search.Do(p.t, "POST", "/"+index+"/_update/1", `{"doc": {"n": 0}}`)
 	search.Do(p.t, "DELETE", "/"+index+"/_doc/2", "")
 	search.Do(p.t, "PUT", "/"+index+"/_doc/99?refresh=true", `{}`)
-	p.expect("id=1 changed sink n", "id=2 missing sink", "id=99 extra sink")
+	search.Do(p.t, "POST", "/"+index+"/_update/3", `{"doc": {"twice": 0}}`)
+	p.expect("id=1 changed sink n", "id=2 missing sink", "id=3 changed sink twice", "id=99 extra sink")
 	p.repair()
 	got := search.Documents(p.t, index)
 	if len(got) != len(want) || string(got["1"].Source)+string(got["2"].Source) !=
 		string(want["1"].Source)+string(want["2"].Source) {
 		p.t.Errorf("the index has %v", got)
 	}
+
+	alias := index + "-alias"
+	search.Do(p.t, "PUT", "/"+index+"/_alias/"+alias, "")
+	client := harness.KafkaClient(p.t, p.node.kafka, kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(50))
+	must(p.t, client.ProduceSync(p.t.Context(), &kgo.Record{Topic: alias, Key: []byte("77"), Value: []byte("{}")}).
+		FirstErr())
+	p.node.Put(p.sink+"2", harness.With(sink, "topics", alias))
+	harness.Eventually(p.t, func() string { return unless(len(search.Documents(p.t, index)) == 31, "no new document") })
+	p.troupe(0, "another sink also writes", "verify", p.sink, "--repair")
 }
 
 func verifyRefused(p *pair, table string) {
@@ -284,4 +288,33 @@ func TestVerifyInCluster(t *testing.T) {
 	p.troupe(0, "", "set", p.sink, "placement.require=side=source")
 	c.Nodes[1].Shutdown()
 	p.troupe(0, "The copy is equal", "verify", p.sink, "--last")
+}
+
+// TestVerifyBesideReleasedNode moves each connector of a verified copy to a leader that runs the released build.
+func TestVerifyBesideReleasedNode(t *testing.T) {
+	tier.Proof(t)
+	c := harness.NewCluster(t, 0)
+	c.Add("node.labels", "build=old").Build = harness.ProgramOf(t, harness.Released)
+	c.Add("node.labels", "build=new")
+	for _, n := range c.Nodes {
+		n.Launch()
+		n.WaitReady()
+	}
+	c.WaitFormed()
+	p := newPair(t, &node{Worker: c.Nodes[1].Worker}, startDatabase(t, dbtest.KindPostgreSQL),
+		sharedDatabase(t, dbtest.KindMariaDB))
+	p.fill("items", 30)
+	p.capture("items", "placement.require", "build=new")
+	p.write("items", "placement.require", "build=new")
+	p.expect()
+	p.to.execute("DELETE FROM items WHERE id = 1") // another snapshot would restore it
+	for i, name := range []string{p.source, p.sink} {
+		p.troupe(0, "", "set", name, "placement.require=build=old")
+		p.from.execute(fmt.Sprintf("INSERT INTO items VALUES (%d, 0, '')", 100+i))
+		p.to.await(fmt.Sprint("SELECT count(*) FROM items WHERE id = ", 100+i))
+		p.troupe(1, "version of Troupe", "verify", p.sink)
+		p.troupe(0, "", "set", name, "placement.require=build=new")
+		p.expect("id=1 missing sink")
+	}
+	p.repair("items")
 }
