@@ -17,7 +17,9 @@ func formInput(class, setting string) string {
 	switch {
 	case setting == "connection.url" && strings.Contains(class, "Jdbc"):
 		return "jdbc:postgresql://127.0.0.1:1/shop"
-	case strings.HasSuffix(setting, ".url"):
+	case setting == "iceberg.tables":
+		return "lake.shop"
+	case strings.HasSuffix(setting, ".url"), setting == "iceberg.catalog.uri":
 		return "http://127.0.0.1:1"
 	case setting == "database.server.id":
 		return "5400"

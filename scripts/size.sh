@@ -38,6 +38,7 @@ links() {
 links $minimal ""
 links $minimal,troupe_pgcdc github.com/jackc/pgx/v5
 links $minimal,troupe_mysqlcdc github.com/go-sql-driver/mysql
+links $minimal,troupe_iceberg ""
 links $minimal,troupe_mongodb go.mongodb.org/mongo-driver/v2/mongo
 
 go build -tags $minimal -ldflags '-s -w' -o bin/troupe-minimal .

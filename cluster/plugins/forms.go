@@ -31,6 +31,8 @@ func formOf(class string) form {
 		"io.aiven.kafka.connect.opensearch.OpenSearchSinkConnector",
 		"io.aiven.kafka.connect.opensearch.OpensearchSinkConnector":
 		return searchForm()
+	case "org.apache.iceberg.connect.IcebergSinkConnector":
+		return icebergForm()
 	case mongoPackage + "MongoSinkConnector":
 		return mongoSinkForm()
 	case mongoPackage + "MongoSourceConnector":

@@ -86,6 +86,7 @@ var descriptions = map[string]string{
 	"CsvSourceConnector":        "Reads the rows of a CSV file, or of the CSV files in a directory.",
 	"CsvSinkConnector":          "Appends records to a CSV file.",
 	"HttpSinkConnector":         "Posts records to a web service.",
+	"IcebergSinkConnector":      "Writes records or change events to Iceberg tables, exactly once.",
 	"MongoSinkConnector":        "Writes records or change events to MongoDB collections.",
 	"MongoSourceConnector":      "Publishes the change stream of MongoDB, and its existing documents.",
 	"MongoDbConnector":          "Captures the changes of MongoDB collections as Debezium events.",

@@ -16,6 +16,7 @@ var classes = map[string][]string{
 		"io.aiven.kafka.connect.opensearch.OpensearchSinkConnector",
 		"io.aiven.kafka.connect.opensearch.OpenSearchSinkConnector"},
 	"http":     {"io.aiven.kafka.connect.http.HttpSinkConnector"},
+	"iceberg":  {"org.apache.iceberg.connect.IcebergSinkConnector"},
 	"pgcdc":    {"io.debezium.connector.postgresql.PostgresConnector"},
 	"mysqlcdc": {"io.debezium.connector.mysql.MySqlConnector", "io.debezium.connector.mariadb.MariaDbConnector"},
 	"mongodb": {"com.mongodb.kafka.connect.MongoSinkConnector", "com.mongodb.kafka.connect.MongoSourceConnector",

@@ -33,6 +33,7 @@ func TestConformance(t *testing.T) {
 	}
 	all := fileSuites()
 	maps.Copy(all, httpSuites())
+	maps.Copy(all, icebergSuites())
 	maps.Copy(all, mirrorSuites())
 	maps.Copy(all, mongoSuites())
 	maps.Copy(all, probeSuites())

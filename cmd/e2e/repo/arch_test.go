@@ -104,7 +104,7 @@ const workerTest = "connectors/connectortest/workertest"
 // connectorFamilies are the folders of connectors that hold connectors.
 var connectorFamilies = []string{"mirror",
 	"file", "csv", "jsonlines", "jdbc", "probe", "pgcdc", "mysqlcdc", "s3", "search", "jar",
-	"httpsink", "mongodb"}
+	"httpsink", "mongodb", "iceberg"}
 
 // connectorOf returns the family that a package belongs to, or "". The file connectors' libraries belong to none.
 func connectorOf(pkg string) string {

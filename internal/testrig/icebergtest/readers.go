@@ -50,6 +50,9 @@ func (c *Catalog) Rows(t testing.TB, table string, options ...Option) []Row {
 	if err := call(t.Context(), http.MethodPost, c.URL, read, &rows); !javaOnly || !errors.Is(err, errNotFound) {
 		daemon.Check(t, err)
 	}
+	for _, row := range rows {
+		delete(row, "_pos") // Java's reader adds it to files with deletes
+	}
 	sortRows(rows)
 	if !javaOnly {
 		c.python.run(t, c, read, &others)
