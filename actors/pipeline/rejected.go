@@ -27,6 +27,8 @@ func (r *Report) rejectedSchema() *Mismatch {
 	old, oldErr := schema.Parse(detail(refused.Message, "oldSchema"))
 	if next, err := schema.Parse(refused.Rejected.Schema.Text); err == nil && oldErr == nil {
 		c.fields(nonNull(old), nonNull(next))
+	} else {
+		c.paths(refused.Message, refused.Rejected.Schema.Text)
 	}
 	if len(c.problems) > 0 {
 		// The registry's message prints the whole old schema, and has only a numeric path for a nested field.
@@ -49,7 +51,7 @@ func detail(message, name string) string {
 	return value
 }
 
-// comparison finds the fields that make two Avro schemas incompatible.
+// comparison finds the fields that make two schemas incompatible.
 type comparison struct {
 	backward, forward bool // the new schema must read old data; the old schema must read new data
 	seen              map[*schema.Schema]bool
@@ -82,10 +84,54 @@ func (c *comparison) field(name string, old, next *schema.Schema) {
 		c.fields(a, b)
 		return
 	}
+	if a.Type == b.Type && a.Elem != nil {
+		before := len(c.problems)
+		c.field(name+"[]", a.Elem, b.Elem)
+		c.retyped = c.retyped || len(c.problems) > before // troupe.fields.optional does not apply to elements
+		return
+	}
 	retyped := c.backward && !reads(b, a) || c.forward && !reads(a, b)
 	c.retyped = c.retyped || retyped
 	c.report(retyped, name, "has changed its type from "+cmp.Or(a.Name, a.Type.String())+" to "+
 		cmp.Or(b.Name, b.Type.String()))
+}
+
+// paths finds the retyped fields of a JSON or Protobuf schema, by the paths in the registry's message.
+func (c *comparison) paths(message, text string) {
+	for _, problem := range strings.Split(message, "errorType:")[1:] {
+		kind, _, _ := strings.Cut(problem, ",")
+		_, path, _ := strings.Cut(problem, "at path '#/")
+		path, _, _ = strings.Cut(path, "'")
+		name := protobufField(text, path)
+		if i := strings.LastIndex(path, "properties/"); name == "" && i >= 0 {
+			name = strings.Split(path[i:], "/")[1]
+		}
+		if name == "" || !strings.Contains(kind, "CHANGED") {
+			c.problems = nil // only the registry's message describes all problems
+			return
+		}
+		c.retyped = true
+		c.report(true, name, "has an incompatible type")
+	}
+}
+
+// protobufField returns the name of the field at a path such as Outer/Inner/2, or "". The converter's schemas have
+// one declaration on each line.
+func protobufField(text, path string) string {
+	var scopes []string
+	for line := range strings.Lines(text) {
+		words := strings.Fields(line)
+		if i := slices.Index(words, "="); i > 1 && i+1 < len(words) &&
+			strings.Join(scopes, "/")+"/"+strings.TrimSuffix(words[i+1], ";") == path {
+			return words[i-1]
+		}
+		if opened := strings.Count(line, "{") - strings.Count(line, "}"); opened > 0 {
+			scopes = append(scopes, words[min(1, len(words)-1)])
+		} else if opened < 0 && len(scopes) > 0 {
+			scopes = scopes[:len(scopes)-1]
+		}
+	}
+	return ""
 }
 
 func (c *comparison) report(applies bool, field, problem string) {

@@ -8,8 +8,11 @@ import (
 	"testing"
 
 	"github.com/troupeio/troupe/cmd/dev/devregistry"
+	"github.com/troupeio/troupe/codec"
 	"github.com/troupeio/troupe/codec/avro"
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/codec/jsonschema"
+	"github.com/troupeio/troupe/codec/protobuf"
 	"github.com/troupeio/troupe/internal/advice"
 )
 
@@ -53,18 +56,31 @@ func TestRejectedSchema(t *testing.T) {
 	}
 }
 
+func TestRejectedSchemaNamesAFieldInAnArray(t *testing.T) {
+	t.Run("avro", func(t *testing.T) { retypeInArray(t, avro.New) })
+	t.Run("protobuf", func(t *testing.T) { retypeInArray(t, protobuf.New) })
+	t.Run("json", func(t *testing.T) { retypeInArray(t, jsonschema.New) })
+}
+
+func retypeInArray[C codec.Converter](t *testing.T, create func(map[string]string, bool) (C, error)) {
+	converter, err := create(map[string]string{"schema.registry.url": startRegistry(t, "BACKWARD")}, false)
+	for _, fee := range []*data.Schema{data.OptionalStringSchema, data.OptionalInt32Schema} {
+		if err != nil {
+			t.Fatal(err)
+		}
+		line := data.NewStructSchema().Name("Line").Field("n", data.Int8Schema).Field("fee", fee).MustBuild()
+		order := data.NewStructSchema().Name("Order").Field("lines", data.NewArraySchema(line).MustBuild()).MustBuild()
+		value := data.NewStruct(order, []data.Value{data.OfArray([]data.Value{})})
+		_, err = converter.FromConnect("t", order, data.OfStruct(value), nil)
+	}
+	if m := (&Report{Err: err}).rejectedSchema(); m == nil || !strings.Contains(m.Text, "the field fee has") {
+		t.Errorf("got %+v for %v", m, err)
+	}
+}
+
 // envelopeWriter returns a function that converts a change of a table with the column fee, against a new registry.
 func envelopeWriter(t *testing.T, level string) func(fee *data.Schema) error {
-	handler, err := devregistry.New("")
-	if err != nil {
-		t.Fatal(err)
-	}
-	request := httptest.NewRequest(http.MethodPut, "/config", strings.NewReader(`{"compatibility":"`+level+`"}`))
-	request.Header.Set("Content-Type", "application/json")
-	handler.ServeHTTP(httptest.NewRecorder(), request)
-	server := httptest.NewServer(handler)
-	t.Cleanup(server.Close)
-	converter, err := avro.New(map[string]string{"schema.registry.url": server.URL}, false)
+	converter, err := avro.New(map[string]string{"schema.registry.url": startRegistry(t, level)}, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,4 +96,17 @@ func envelopeWriter(t *testing.T, level string) func(fee *data.Schema) error {
 		_, err := converter.FromConnect("t", envelope, data.OfStruct(change), nil)
 		return err
 	}
+}
+
+func startRegistry(t *testing.T, level string) (url string) {
+	handler, err := devregistry.New("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	request := httptest.NewRequest(http.MethodPut, "/config", strings.NewReader(`{"compatibility":"`+level+`"}`))
+	request.Header.Set("Content-Type", "application/json")
+	handler.ServeHTTP(httptest.NewRecorder(), request)
+	server := httptest.NewServer(handler)
+	t.Cleanup(server.Close)
+	return server.URL
 }
