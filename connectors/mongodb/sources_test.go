@@ -107,24 +107,75 @@ func TestInterruptedCopyKeepsItsToken(t *testing.T) {
 
 func TestDropAndInsert(t *testing.T) {
 	onSources(t, func(t *testing.T, class string) {
-		for _, pipeline := range []string{"", `[{$match: {operationType: "insert"}}]`} {
+		for _, pipeline := range []string{"", `[{$match: {operationType: "insert"}}]`, `[{$unset: "to"}]`} {
 			db := mongotest.Shared(t)
 			r := streaming(t, db, db.Config(class, "c", "capture.scope", "collection", "capture.target", db.Name()+".c",
 				"pipeline", pipeline, "cursor.pipeline", pipeline))
 			db.Run(`{"drop": "c"}`)
 			db.Insert("c", "3")
-			if r.expect("3"); pipeline == "" {
-				r.Lost("deletes_missed " + db.Name() + ".c")
-			}
+			r.expect("3")
+			r.Lost("deletes_missed " + db.Name() + ".c")
 			r.Close()
 			db.Insert("new", "0")
 			db.In("admin").Run(`{"renameCollection": "%s.new", "to": "%[1]s.c", "dropTarget": true}`, db.Name())
 			db.Insert("c", "4")
 			r = r.restart()
-			if r.expect("4"); pipeline == "" {
-				r.Lost("deletes_missed "+db.Name()+".c", "rows_missing "+db.Name()+".c")
-			}
+			r.expect("4")
+			r.Lost("deletes_missed "+db.Name()+".c", "rows_missing "+db.Name()+".c")
 		}
+	})
+}
+
+// The task stops after an insert that follows the drop, usually before it has noticed the drop.
+func TestHiddenDropSurvivesARestart(t *testing.T) {
+	onSources(t, func(t *testing.T, class string) { hiddenDrop(t, mongotest.Shared(t), class) })
+}
+
+func TestHiddenDropBehindARouter(t *testing.T) {
+	tier.Proof(t)
+	hiddenDrop(t, mongotest.Sharded(t, "c"), source)
+}
+
+func hiddenDrop(t *testing.T, db *mongotest.DB, class string) {
+	const pipeline = `[{$match: {operationType: "insert", "ns.coll": {$ne: "other"}}}]`
+	r := streaming(t, db, db.Config(class, "", "pipeline", pipeline, "cursor.pipeline", pipeline))
+	db.Insert("other", "0")
+	db.Run(`{"drop": "other"}`)
+	db.Run(`{"drop": "c"}`)
+	db.Insert("c", "3")
+	if r.expect("3"); len(r.Context.Losses()) == 0 {
+		r = r.restart()
+	}
+	r.Lost("deletes_missed " + db.Name() + ".c")
+
+	db.Insert("c", "4")
+	r.expect("4")
+	r = r.restart() // it must not report the first drop again
+	db.Insert("d", "5")
+	db.Run(`{"drop": "d"}`)
+	r.Lost("deletes_missed " + db.Name() + ".d")
+}
+
+func TestInvalidPipelineNamesItsSetting(t *testing.T) {
+	db := mongotest.Shared(t)
+	for class, setting := range map[string]string{source: "pipeline", debezium: "cursor.pipeline"} {
+		messages, err := plugin(class).NewConnector().(connectors.Validator).
+			Validate(t.Context(), db.Config(class, "c", setting, `[{$group: {_id: 1}}]`))
+		if len(messages[setting]) != 1 {
+			t.Errorf("%s: %v, %v", setting, messages, err)
+		}
+	}
+}
+
+func TestInvalidUTF8(t *testing.T) {
+	onSources(t, func(t *testing.T, class string) {
+		db := mongotest.Shared(t)
+		r := streaming(t, db, db.Config(class, "c"))
+		db.Must(db.Collection("c").InsertOne(t.Context(), bson.M{"_id": 3, "a": "\uFFFD"}))
+		r.expect("3")
+		r.Lost()
+		db.Must(db.Collection("c").InsertOne(t.Context(), bson.M{"_id": 4, "a": bson.A{"\xff"}}))
+		r.Lost("text_replaced " + db.Name() + ".c")
 	})
 }
 

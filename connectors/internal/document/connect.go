@@ -1,6 +1,7 @@
 package document
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/codec/javatext"
@@ -126,16 +128,33 @@ const keptScratch = 64 << 10
 
 // Texts allocates the JSON strings of records in chunks. The zero value is ready. It is not safe for concurrent use.
 type Texts struct {
-	chunks  scalar.Chunks
-	scratch []byte
+	chunks   scalar.Chunks
+	scratch  []byte
+	replaced bool
 }
 
 // Of returns the JSON of a value.
 func (t *Texts) Of(f Form, v Value) data.Value {
 	b := f.Append(t.scratch[:0], v)
+	t.replaced = t.replaced || bytes.Contains(b, []byte("\uFFFD")) && hasInvalidText(v)
 	if cap(b) > keptScratch {
 		return data.OfText(b)
 	}
 	t.scratch = b
 	return t.chunks.Text(b)
+}
+
+// Replaced reports whether invalid UTF-8 became U+FFFD since the last call.
+func (t *Texts) Replaced() (replaced bool) {
+	replaced, t.replaced = t.replaced, false
+	return replaced
+}
+
+func hasInvalidText(v Value) bool {
+	for name, child := range v.Children().All() {
+		if !utf8.ValidString(name) || hasInvalidText(child) {
+			return true
+		}
+	}
+	return !utf8.ValidString(v.Str())
 }

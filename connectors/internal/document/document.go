@@ -189,6 +189,14 @@ func (v Value) Elems() Doc {
 	return v.Data
 }
 
+// Children returns an embedded document or an array.
+func (v Value) Children() Doc {
+	if v.Type == Array {
+		return v.Data
+	}
+	return v.Doc()
+}
+
 // Str returns a string, a symbol or code.
 func (v Value) Str() string {
 	if v.Type != String && v.Type != Symbol && v.Type != Code {

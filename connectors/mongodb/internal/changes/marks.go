@@ -97,7 +97,7 @@ func (r *Reader) replacedSince(ctx context.Context, since int64, collections []d
 	if err != nil {
 		return false, err
 	}
-	o := options.ChangeStream().SetStartAtOperationTime(timestamp(since))
+	o := options.ChangeStream().SetStartAtOperationTime(timestamp(since)).SetMaxAwaitTime(MaxAwait)
 	if wire >= wire60 {
 		o.SetShowExpandedEvents(true)
 	}

@@ -14,6 +14,7 @@ import (
 // Troupe's keys in offsets. The last two hold BSON in base64.
 const (
 	pipelineKey    = "troupe_pipeline"
+	dropsKey       = "troupe_drops"
 	collectionsKey = "troupe_collections"
 	copyKey        = "troupe_copy"
 )
@@ -25,6 +26,7 @@ type Position struct {
 	Copy  *Progress // nil outside a copy
 
 	pipeline string       // a hash of the stream that can resume at Token, or ""
+	drops    int64        // the cluster time at which a [dropCursor] continues, or 0
 	marks    document.Doc // see [Reader.mark]
 }
 
@@ -48,6 +50,9 @@ func (p *Position) PutOffset(b *data.MapBuilder) {
 	if p.pipeline != "" {
 		b.PutString(pipelineKey, data.OfString(p.pipeline))
 	}
+	if p.drops != 0 {
+		b.PutString(dropsKey, data.OfString(strconv.FormatInt(p.drops, 10)))
+	}
 	if p.marks != nil {
 		b.PutString(collectionsKey, Encode(p.marks))
 	}
@@ -60,6 +65,7 @@ func (p *Position) PutOffset(b *data.MapBuilder) {
 // Restore is the inverse of [Position.PutOffset].
 func Restore(token Token, offset *data.MapValue) Position {
 	p := Position{Token: token, pipeline: Member(offset, pipelineKey), marks: Decode(Member(offset, collectionsKey))}
+	p.drops, _ = strconv.ParseInt(Member(offset, dropsKey), 10, 64)
 	if d := Decode(Member(offset, copyKey)); d != nil {
 		p.Copy = &Progress{collection: d.Get("collection").Str(), last: d.Get("last")}
 		for _, name := range d.Get("requested").Elems().All() {

@@ -36,8 +36,9 @@ type Options struct {
 	Captures func(server.Namespace) bool
 
 	Pipeline []document.Doc
-	// ByContent reports whether the pipeline may examine documents. A lookup can then change which events it selects.
-	ByContent              bool
+	// PipelineSetting names the setting with the user's stages, or is "" if there are none. They can hide drops, and a
+	// lookup can change which events they select.
+	PipelineSetting        string
 	FullDocument, PreImage string
 	Expanded               bool
 	Collation              *options.Collation
@@ -68,26 +69,6 @@ func (o *Options) Selects(n server.Namespace) bool {
 		(o.Scope.Collection == "" || o.Scope == n) && (o.Captures == nil || o.Captures(n))
 }
 
-// Unsent returns the captured collections that an event empties or fills without an event for each document.
-func (o *Options) Unsent(kind string, event document.Doc) (emptied, filled []string) {
-	if kind != "drop" && kind != "rename" {
-		return nil, nil
-	}
-	if from := NamespaceOf(event.Get("ns")); o.Selects(from) && !strings.HasPrefix(from.Collection, "tmp.agg_out.") {
-		emptied = append(emptied, from.String())
-	}
-	if to := NamespaceOf(event.Get("to")); o.Selects(to) { // it may have replaced a collection
-		emptied, filled = append(emptied, to.String()), append(filled, to.String())
-	}
-	return emptied, filled
-}
-
-// The reasons for the results of [Options.Unsent].
-const (
-	BecauseEmptied = "the collection was dropped, renamed or replaced"
-	BecauseFilled  = "another collection was renamed to it"
-)
-
 // hello returns the server's cluster time and wire version.
 func (r *Reader) hello(ctx context.Context) (now, wire int64, _ error) {
 	reply, err := r.Run(ctx, "admin", document.Of("hello", 1))
@@ -110,7 +91,17 @@ func (r *Reader) watch(ctx context.Context, pipeline []document.Doc,
 	for _, stage := range pipeline {
 		stages = append(stages, bson.Raw(stage))
 	}
-	return watch(ctx, stages, o.SetMaxAwaitTime(min(r.Await, MaxAwait)))
+	return watch(ctx, stages, o)
+}
+
+// explainStream is [server.Client.Explain] for a cursor that runs the pipeline.
+func (r *Reader) explainStream(err error) error {
+	code := server.Code(err)
+	if err = r.Explain(err); code == 0 || r.PipelineSetting == "" || advice.Of(err).Cures != nil {
+		return err
+	}
+	return advice.With(err, advice.Configuration, advice.Edit("Check "+r.PipelineSetting+
+		": its stages must be allowed in a change stream, work on every event, and keep _id.", r.PipelineSetting))
 }
 
 func timestamp(t int64) *bson.Timestamp { return &bson.Timestamp{T: uint32(t >> 32), I: uint32(t)} }
@@ -121,9 +112,9 @@ func (r *Reader) Now(ctx context.Context) (at Position, _ error) {
 	if err != nil {
 		return at, err
 	}
-	cursor, err := r.watch(ctx, r.Pipeline, options.ChangeStream().SetBatchSize(0))
+	cursor, err := r.watch(ctx, r.Pipeline, r.streamOptions().SetBatchSize(0))
 	if err != nil {
-		return at, r.Explain(err)
+		return at, r.explainStream(err)
 	}
 	defer server.Release(cursor.Close)
 	at.Token, at.Start = bytes.Clone(cursor.ResumeToken()), now
@@ -181,7 +172,7 @@ func (r *Reader) collectionsOf(ctx context.Context, database string) (all []Coll
 func (o *Options) Unwatched(all []Collection) []connectors.Finding {
 	var names []string
 	for _, c := range all {
-		if !c.plain && o.Selects(c.Namespace) {
+		if !c.plain && o.streams(c.Namespace) {
 			names = append(names, c.String())
 		}
 	}
@@ -192,4 +183,11 @@ func (o *Options) Unwatched(all []Collection) []connectors.Finding {
 	return []connectors.Finding{{Code: finding.ChangesNotCaptured, Subject: subject,
 		Message: "Views and time series have no change events, so changes of " + subject + " are not captured.",
 		Cure:    advice.Outside("Capture ordinary collections only.")}}
+}
+
+// TextReplaced returns the loss of a string that JSON cannot hold.
+func TextReplaced(subject string) connectors.Finding {
+	return connectors.Finding{Code: finding.TextReplaced, Subject: subject,
+		Message: "A document of " + subject + " has a string that is not UTF-8. Its invalid bytes became U+FFFD.",
+		Cure:    advice.Outside("Store such values as UTF-8 or as binary data, and dismiss this finding.")}
 }

@@ -2,6 +2,7 @@ package changes
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
@@ -38,11 +39,16 @@ type Stream struct {
 	opened    int64             // a cluster time
 	marked    time.Time
 	events    []Event
+
+	drops           dropCursor
+	emptied, filled []string // see [Stream.Unsent]
 }
 
 // Open starts a stream after a position. See [IsLost].
 func (r *Reader) Open(ctx context.Context, at Position) (_ *Stream, err error) {
-	at.Copy = nil
+	if at.Copy, at.drops = nil, cmp.Or(at.drops, at.Time()); r.PipelineSetting == "" {
+		at.drops = 0
+	}
 	s := &Stream{reader: r, at: at, split: slices.ContainsFunc(r.Pipeline, IsSplitStage)}
 	if s.opened, _, err = r.hello(ctx); err != nil {
 		return nil, err
@@ -68,7 +74,7 @@ func (s *Stream) open(ctx context.Context, after Token) (err error) {
 	s.pipeline, s.fragments = "", nil
 	if s.split {
 		stages = append(stages, document.Of(splitStage, document.Of()))
-	} else if !r.ByContent || r.FullDocument == "" && r.PreImage == "" {
+	} else if r.PipelineSetting == "" || r.FullDocument == "" && r.PreImage == "" {
 		s.pipeline = fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Append(nil, r.Scope, stages, r.Expanded, r.Collation)))
 	}
 	o := r.streamOptions()
@@ -87,7 +93,7 @@ func (s *Stream) open(ctx context.Context, after Token) (err error) {
 }
 
 func (o *Options) streamOptions() *options.ChangeStreamOptionsBuilder {
-	b := options.ChangeStream().SetBatchSize(int32(o.BatchSize))
+	b := options.ChangeStream().SetBatchSize(int32(o.BatchSize)).SetMaxAwaitTime(min(o.Await, MaxAwait))
 	if o.FullDocument != "" {
 		b.SetFullDocument(options.FullDocument(o.FullDocument))
 	}
@@ -121,7 +127,7 @@ func (s *Stream) recover(ctx context.Context, err error) error {
 	default:
 		return lost("the oplog lacks the event of %s, as after a restore from a backup", at)
 	}
-	return s.reader.Explain(err)
+	return s.reader.explainStream(err)
 }
 
 // Fetch returns the events of one response, which may have none. The next call reuses the slice. After an error the
@@ -131,7 +137,10 @@ func (s *Stream) Fetch(ctx context.Context) ([]Event, error) {
 		return nil, err
 	}
 	clear(s.events)
-	s.events = s.events[:0]
+	s.events, s.emptied, s.filled = s.events[:0], nil, nil
+	if err := s.pollDrops(ctx); err != nil {
+		return nil, err
+	}
 	for s.cursor.TryNext(ctx) {
 		if s.add(document.Doc(s.cursor.Current)); s.cursor.RemainingBatchLength() == 0 {
 			break
@@ -177,6 +186,9 @@ func (s *Stream) add(event document.Doc) {
 	}
 	if event != nil && s.advance(Token(event.Get("_id").Doc())) {
 		s.events = append(s.events, Event{event, s.at})
+		if s.reader.PipelineSetting == "" {
+			s.noteUnsent(event)
+		}
 	}
 }
 
@@ -209,13 +221,15 @@ func (s *Stream) Position() Position { return s.at }
 
 // CaughtUp reports whether the last fetch had no event, and the stream has passed the time of its start.
 func (s *Stream) CaughtUp() bool {
-	return len(s.events) == 0 && s.fragments == nil && s.at.Time() >= s.opened
+	return len(s.events) == 0 && s.fragments == nil && s.at.Time() >= s.opened &&
+		(s.at.drops == 0 || s.at.drops >= s.opened)
 }
 
-// Close closes the cursor. s may be nil.
+// Close closes the cursors. s may be nil.
 func (s *Stream) Close() {
 	if s != nil && s.cursor != nil {
 		server.Release(s.cursor.Close)
 		s.cursor = nil
+		s.drops.close()
 	}
 }

@@ -105,7 +105,9 @@ func streamOptions(s *cdc.Settings) changes.Options {
 		o.PreImage = "whenAvailable"
 	}
 	o.Pipeline, _ = document.ParseList(s.Values.String("cursor.pipeline"))
-	o.ByContent = len(o.Pipeline) > 0
+	if len(o.Pipeline) > 0 {
+		o.PipelineSetting = "cursor.pipeline"
+	}
 	switch s.Mode("cursor.pipeline.order") {
 	case "internal_first":
 		o.Pipeline = slices.Concat(namespaceStages(s), o.Pipeline)

@@ -133,13 +133,6 @@ func (s *session) emitChange(e changes.Event) error {
 			advice.Configuration, advice.Edit("Keep these fields.", "cursor.pipeline"))
 	}
 	if ch.op == 0 {
-		emptied, filled := s.options.Unsent(ch.kind, e.Doc)
-		for _, name := range emptied {
-			s.run.Skipped(name, cdc.Delete, changes.BecauseEmptied)
-		}
-		for _, name := range filled {
-			s.needsSnapshot(name, changes.BecauseFilled)
-		}
 		return nil
 	}
 	switch c := s.collection(ch.ns); {
@@ -189,9 +182,11 @@ func (s *session) emit(c *collection, ch *change, e changes.Event) error {
 		return s.run.Tolerate(c.ID.String(), ch.op,
 			advice.With(err, advice.BadRecord, advice.Edit("Choose another name.", "field.renames")))
 	}
-	s.at = e.At
-	return s.run.Emitter.EmitDocument(&out, s.texts.Of(document.Relaxed|document.Compact, ch.id),
-		data.OfStruct(envelope))
+	key := s.texts.Of(document.Relaxed|document.Compact, ch.id)
+	if s.at = e.At; s.texts.Replaced() {
+		connectors.ReportLoss(s.run.Task, changes.TextReplaced(c.ID.String()))
+	}
+	return s.run.Emitter.EmitDocument(&out, key, data.OfStruct(envelope))
 }
 
 func (s *session) text(c *collection, d document.Doc) data.Value {

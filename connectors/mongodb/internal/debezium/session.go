@@ -161,6 +161,9 @@ func (s *session) step(ctx context.Context, stream *changes.Stream) error {
 	if err != nil {
 		return err
 	}
+	if err := s.reportUnsent(ctx, stream); err != nil {
+		return err
+	}
 	for _, event := range events {
 		if err := s.emitChange(event); err != nil {
 			return err
@@ -172,4 +175,18 @@ func (s *session) step(ctx context.Context, stream *changes.Stream) error {
 		return s.run.Emitter.Idle(s.position())
 	}
 	return nil
+}
+
+func (s *session) reportUnsent(ctx context.Context, stream *changes.Stream) error {
+	emptied, filled := stream.Unsent()
+	if emptied == nil {
+		return nil
+	}
+	for _, name := range emptied {
+		s.run.Skipped(name, cdc.Delete, changes.BecauseEmptied)
+	}
+	for _, name := range filled {
+		s.needsSnapshot(name, changes.BecauseFilled)
+	}
+	return s.run.AwaitLosses(ctx) // otherwise they appear only with the next batch
 }

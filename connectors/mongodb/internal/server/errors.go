@@ -21,6 +21,7 @@ const (
 	Unauthorized      = 13
 	NamespaceNotFound = 26
 	PathNotViable     = 28
+	DollarField       = 52
 	TokenNotFound     = 280
 	HistoryLost       = 286
 	TooLarge          = 10334

@@ -133,7 +133,11 @@ func (s *Settings) Validate(ctx context.Context, check func(*Client) error) map[
 	if err == nil {
 		return nil
 	}
-	return map[string][]string{s.setting: {strings.TrimSpace(err.Error() + ". " + advice.Of(err).Text())}}
+	setting, a := s.setting, advice.Of(err)
+	if len(a.Cures) > 0 && len(a.Cures[0].Edit) > 0 {
+		setting = a.Cures[0].Edit[0]
+	}
+	return map[string][]string{setting: {strings.TrimSpace(strings.TrimSuffix(err.Error(), ".") + ". " + a.Text())}}
 }
 
 // Close closes the connections. c may be nil.

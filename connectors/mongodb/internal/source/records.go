@@ -21,7 +21,6 @@ const maxTopics = 10000
 type publisher struct {
 	context    connectors.SourceTaskContext
 	values     *configdef.Values
-	options    *changes.Options
 	key, value *output
 	topicMap   topicMap
 	topics     map[string]string // by the BSON of an event's ns
@@ -29,9 +28,9 @@ type publisher struct {
 	documentOnly, tombstones, documentKey bool
 }
 
-func newPublisher(tc connectors.SourceTaskContext, v *configdef.Values, o *changes.Options) *publisher {
+func newPublisher(tc connectors.SourceTaskContext, v *configdef.Values) *publisher {
 	key, value := standardSchemas()
-	p := &publisher{context: tc, values: v, options: o, topics: map[string]string{},
+	p := &publisher{context: tc, values: v, topics: map[string]string{},
 		key: newOutput(v, "key", key), value: newOutput(v, "value", value), documentOnly: v.Bool(documentOnly),
 		tombstones:  v.Bool(documentOnly + ".tombstone.on.delete"),
 		documentKey: v.Bool("change.stream.document.key.as.key")}
@@ -60,18 +59,11 @@ func (p *publisher) topic(ns document.Value) string {
 // fill turns an offset record into the record of an event, unless the event has none.
 func (p *publisher) fill(r *data.Record, event document.Doc) error {
 	kind, topic := event.Get("operationType").Str(), p.topic(event.Get("ns"))
-	emptied, filled := p.options.Unsent(kind, event)
-	for _, name := range emptied {
-		reportDeletesMissed(p.context, name, changes.BecauseEmptied)
-	}
-	for _, name := range filled {
-		reportMissing(p.context, name, changes.BecauseFilled)
-	}
 	value := event.Value()
 	if p.documentOnly {
 		value = event.Get("fullDocument")
 	}
-	switch tombstone := value.Type == document.Missing && p.tombstones && len(emptied) == 0 && kind != "dropDatabase"; {
+	switch tombstone := value.Type == document.Missing && p.tombstones && isChange(kind); {
 	case value.Type != document.Object && !tombstone, kind == "invalidate":
 		return nil
 	case topic == "":
@@ -79,6 +71,11 @@ func (p *publisher) fill(r *data.Record, event document.Doc) error {
 		return nil
 	}
 	return p.convert(r, topic, p.keyOf(event), value.Doc())
+}
+
+// isChange reports whether an operationType, which a pipeline may remove, can be the change of a document.
+func isChange(kind string) bool {
+	return kind == "" || kind == "delete" || kind == "insert" || kind == "update" || kind == "replace"
 }
 
 func (p *publisher) keyOf(event document.Doc) document.Doc {
@@ -99,7 +96,9 @@ func (p *publisher) convert(r *data.Record, topic string, key, value document.Do
 		out.Value, err = p.value.convert(p.value.schema, value.Value())
 	}
 	if err == nil {
-		*r = out
+		if *r = out; p.value.texts.Replaced() {
+			connectors.ReportLoss(p.context, changes.TextReplaced(topic))
+		}
 		return nil
 	}
 	err = &connectors.Error{JavaClass: connectors.DataException, Class: connectors.Poison,
@@ -122,6 +121,16 @@ func (p *publisher) convert(r *data.Record, topic string, key, value document.Do
 const watched = "the watched collections"
 
 const copyAgain = "reset the offsets with startup.mode=copy_existing, and dismiss this finding."
+
+func reportUnsent(tc any, stream *changes.Stream) {
+	emptied, filled := stream.Unsent()
+	for _, name := range emptied {
+		reportDeletesMissed(tc, name, changes.BecauseEmptied)
+	}
+	for _, name := range filled {
+		reportMissing(tc, name, changes.BecauseFilled)
+	}
+}
 
 func reportMissing(tc any, subject, because string) {
 	connectors.ReportLoss(tc, connectors.Finding{Code: finding.RowsMissing, Subject: subject,

@@ -210,7 +210,9 @@ func streamOptions(v *configdef.Values) changes.Options {
 		o.FullDocument = "updateLookup"
 	}
 	o.Pipeline, _ = document.ParseList(v.String("pipeline"))
-	o.ByContent = len(o.Pipeline) > 0
+	if len(o.Pipeline) > 0 {
+		o.PipelineSetting = "pipeline"
+	}
 	if text := v.String("collation"); text != "" {
 		o.Collation, _ = parseCollation(text)
 	}

@@ -72,7 +72,7 @@ func (t *task) Start(ctx context.Context, tc connectors.SourceTaskContext, confi
 		return err
 	}
 	t.context, t.values, t.server, t.reader.Options = tc, v, server.SettingsOf(v), streamOptions(v)
-	t.publisher = newPublisher(tc, v, &t.reader.Options)
+	t.publisher = newPublisher(tc, v)
 	t.partition = data.NewStringMap("ns",
 		data.OfString(cmp.Or(v.String(partitionSetting), t.server.Address+"/"+t.reader.Scope.String())))
 	connectors.OnOffsetsStored(tc, func([]connectors.PartitionOffset) { t.unstored.Store(false) })
@@ -151,6 +151,7 @@ func (t *task) fetch(ctx context.Context) (events []changes.Event, err error) {
 	}
 	if t.at.Copy == nil {
 		if events, err = t.stream.Fetch(ctx); err == nil {
+			reportUnsent(t.context, t.stream)
 			*t.at = t.stream.Position()
 		}
 	} else if events, err = t.copier.fetch(ctx, *t.at); err == nil && len(events) > 0 {
