@@ -10,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/connectortest"
 	"github.com/troupeio/troupe/connectors/internal/document"
+	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/testrig/mongotest"
 )
@@ -86,13 +87,59 @@ func TestOwnTolerance(t *testing.T) {
 
 func TestRepeatedUpdateDescriptions(t *testing.T) {
 	db := mongotest.Shared(t)
-	w := write(t, db, "change.data.capture.handler", sinkPackage+"cdc.mongodb.ChangeStreamHandler")
+	w := write(t, db, "change.data.capture.handler", changeHandler)
 	db.Run(`{"insert": "c", "documents": [{"_id": 1, "a": {}, "x": 0, "l": [1, 2, 3]}]}`)
 	const update = `{operationType: "update", documentKey: {_id: 1}, updateDescription: {updatedFields: `
 	for range 2 {
 		db.Must(nil, w.put(update+`{x: 1}}}`, update+`{"a.b": 1, x: 2}}}`,
 			update+`{a: 5, "l.0": 9}, truncatedArrays: [{field: "l", newSize: 2}]}}`))
 		w.has(`{"a": 5, "x": 2, "l": [9, 2]}`)
+	}
+}
+
+const changeHandler = sinkPackage + "cdc.mongodb.ChangeStreamHandler"
+
+func TestUnorderedDeleteAndInsert(t *testing.T) {
+	w := write(t, mongotest.Shared(t), "change.data.capture.handler", changeHandler, "bulk.write.ordered", "false")
+	w.db.Must(nil, w.put(`{operationType: "delete", documentKey: {_id: 1}}`,
+		`{operationType: "insert", documentKey: {_id: 1}, fullDocument: {_id: 1, n: 1}}`))
+	w.has(`{"n": 1}`)
+}
+
+func TestUpdateOfANameWithADot(t *testing.T) {
+	db := mongotest.Shared(t)
+	db.Run(`{"insert": "c", "documents": [{"_id": 1, "a.b": 1, "l": [{"x.y": {}}]}]}`)
+	for path, losses := range map[string]int{"a.b": 1, "l.0.x.y.z": 1, "a.bc": 0, "l.0.n": 0} {
+		w := write(t, db, "change.data.capture.handler", changeHandler)
+		db.Must(nil, w.put(`{operationType: "update", documentKey: {_id: 1}, `+
+			`updateDescription: {updatedFields: {"`+path+`": 2}}}`))
+		if len(w.Losses()) != losses {
+			t.Errorf("%s: the losses are %v", path, w.Losses())
+		}
+	}
+}
+
+func TestExtendedJSONInAMap(t *testing.T) {
+	w := write(t, mongotest.Shared(t), "mongo.errors.tolerance", "none")
+	put := func(field, name string) error {
+		value := data.NewStringMap(field, data.OfMap(data.NewStringMap(name, data.OfString("$5"))))
+		return w.task.Put(t.Context(), []data.Record{{Topic: "t", OriginalTopic: "t", Value: data.OfMap(value)}})
+	}
+	w.db.Must(nil, put("a", "price"))
+	if err := put("_id", "$oid"); !strings.Contains(advice.Of(err).Text(), "StringConverter") || len(w.Losses()) > 0 {
+		t.Errorf("got %v with %v and the losses %v", err, advice.Of(err), w.Losses())
+	}
+	if w.db.Must(nil, put("a", "$date")); len(w.Losses()) != 1 {
+		t.Errorf("the losses are %v", w.Losses())
+	}
+}
+
+func TestUniqueIndexOnACopy(t *testing.T) {
+	w := write(t, mongotest.Shared(t), "change.data.capture.handler", changeHandler, "mongo.errors.tolerance", "none")
+	w.db.Run(`{"createIndexes": "c", "indexes": [{"name": "n", "key": {"n": 1}, "unique": true}]}`)
+	const insert = `{operationType: "insert", fullDocument: {n: 1}, documentKey: {_id: `
+	if err := w.put(insert+`1}}`, insert+`2}}`); !strings.Contains(advice.Of(err).Text(), "unique index") {
+		t.Errorf("got %v with %v", err, advice.Of(err))
 	}
 }
 

@@ -21,14 +21,18 @@ import (
 // group holds the unacknowledged writes of a batch to one collection, in their order.
 type group struct {
 	target server.Namespace
-	plan   *plan // has the settings of the requests
+	plan   *plan  // has the settings of the requests
+	topic  string // of the first record; findings name it, because target can be record data
 	writes []write
+	dotted dottedPaths
 	singly bool // the server has rejected a request without naming the write
 }
 
 func (g *group) add(record int, writes []write) {
 	for _, w := range writes {
-		w.record = record
+		if w.record = record; w.action == patch {
+			g.dotted.note(&w)
+		}
 		g.writes = append(g.writes, w)
 	}
 }
@@ -47,10 +51,14 @@ func blamesDocument(code int) bool {
 	return slices.Contains(documentCodes, code) || code >= 10000 && !server.IsOutageCode(code)
 }
 
+func (g *group) collection(c *server.Client) *mongo.Collection {
+	return c.Database(g.target.Database).Collection(g.target.Collection,
+		options.Collection().SetReadPreference(readpref.Primary()))
+}
+
 // send applies the writes. After an error, the group has those that are not known to be done.
 func (g *group) send(ctx context.Context, c *server.Client, reject func(record int, cause error) error) error {
-	collection := c.Database(g.target.Database).Collection(g.target.Collection,
-		options.Collection().SetReadPreference(readpref.Primary()))
+	collection := g.collection(c)
 	for len(g.writes) > 0 {
 		done, failures, err := g.request(ctx, collection)
 		if err != nil {
@@ -89,7 +97,9 @@ func (g *group) request(ctx context.Context, to *mongo.Collection) (done int, _ 
 	for i := range models {
 		models[i] = g.writes[i].model()
 	}
-	ordered := g.plan.Bool("bulk.write.ordered")
+	// The driver sends the deletes of an unordered request last, which would remove a document that was inserted again.
+	ordered := g.plan.Bool("bulk.write.ordered") ||
+		slices.ContainsFunc(g.writes[:n], func(w write) bool { return w.action == remove || w.action == patch })
 	_, err := to.BulkWrite(ctx, models, options.BulkWrite().SetOrdered(ordered))
 	bulk, named := errors.AsType[mongo.BulkWriteException](err)
 	switch code := server.Code(err); {

@@ -2,7 +2,6 @@ package sink
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/troupeio/troupe/codec/data"
@@ -105,6 +104,9 @@ func (t *task) put(ctx context.Context, records []data.Record) (err error) {
 		if err := g.send(ctx, t.client, reject); err != nil {
 			return err
 		}
+		if err := t.checkPaths(ctx, g); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -122,7 +124,7 @@ func (t *task) prepare(ctx context.Context, records []data.Record) (err error) {
 		if target := it.plan.apply(&it); it.err == nil {
 			g := groups[target]
 			if g == nil || g.plan != it.plan && !g.sendsLike(it.plan) {
-				g = &group{target: target, plan: it.plan}
+				g = &group{target: target, topic: r.Topic, plan: it.plan}
 				groups[target], t.pending = g, append(t.pending, g)
 			}
 			if len(g.writes) == 0 && len(it.writes) > 0 {
@@ -168,51 +170,4 @@ func (t *task) newItem(ctx context.Context, r *data.Record, buffer []write) (_ i
 	}
 	p, err := t.planOf(r.Topic)
 	return item{plan: p, record: r, origin: origin, writes: buffer}, err
-}
-
-func (t *task) countLosses(it *item) {
-	r := it.record
-	if !it.plan.encoder.KeepNulls {
-		t.losses.Scan(r.ValueSchema, r.Value)
-	}
-	if it.dropped != "" {
-		t.losses.Add(connectors.Finding{Code: finding.ChangeDropped, Subject: r.Topic,
-			Message: "The sink did not apply the " + it.dropped + " of a collection in the topic " + r.Topic + ".",
-			Cure:    advice.Outside("Remove the collection's earlier documents from the destination.")})
-	}
-	if it.incomplete {
-		t.losses.Add(connectors.Finding{Code: finding.ValueUnavailable, Subject: r.Topic,
-			Message: "A document from the topic " + r.Topic +
-				" lacks an unchanged large value that the source omitted.",
-			Cure: advice.Outside("Set REPLICA IDENTITY FULL on the table, and take a snapshot of it.")})
-	}
-}
-
-// reject handles a record that cannot be written. It returns an error unless the settings tolerate that.
-func (t *task) reject(ctx context.Context, r *data.Record, cause error) error {
-	p, err := t.planOf(r.Topic)
-	if err != nil {
-		return err
-	}
-	at := coordinatesOf(r)
-	err = advice.With(&connectors.Error{JavaClass: connectors.DataException, Class: connectors.Poison,
-		Msg: fmt.Sprintf("writing the record at offset %d of %s: %v", at.offset, at.TopicPartition, cause)},
-		advice.BadRecord, advice.Edit("Correct the setting that the error names, or keep such records in a dead "+
-			"letter queue.", "errors.tolerance", "errors.deadletterqueue.topic.name"))
-	reporter := t.context.ErrantRecords()
-	if p.logs {
-		t.context.Log().Error("A record cannot be written", "err", err)
-	}
-	switch {
-	case !p.skips && (reporter == nil || p.strict):
-		return err
-	case !p.skips:
-		return reporter.Report(ctx, r, err) // it applies errors.tolerance
-	}
-	t.losses.Add(connectors.Finding{Code: finding.RecordsSkipped, Subject: at.String(),
-		Offsets: &connectors.OffsetRange{First: at.offset, Last: at.offset},
-		Message: "The sink skipped records of " + at.String() + " that it could not write.",
-		Cure: advice.Edit("Set errors.tolerance=all and a dead letter queue, and rewind the offsets.",
-			"errors.tolerance", "errors.deadletterqueue.topic.name")})
-	return nil
 }
