@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/troupeio/troupe/codec/data"
@@ -51,6 +52,10 @@ func (t *task) Start(_ context.Context, tc connectors.SinkTaskContext, config ma
 	*t = task{context: tc, config: config, server: server.SettingsOf(v), plans: map[string]*plan{},
 		origins: map[connectors.TopicPartition]uint64{},
 		losses:  finding.NewSinkStage(tc, finding.KeepNulls(keydef.NullSetting, "false"))}
+	// The server is slower than Kafka and gets one batch at a time, so the smallest read-ahead is enough.
+	if worker, ok := tc.(contract.Background); ok {
+		worker.Buffering(math.MaxInt64)
+	}
 	if t.client, err = t.server.Connect(); connectors.IsRetriable(err) {
 		return nil
 	}
