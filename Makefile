@@ -23,7 +23,7 @@ PROOFS := cross examples guides bench-quick golden-smt golden-debezium golden-co
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 
 .PHONY: build run kafka-jars dist dist-deb test test-integration test-race proofs list-proofs $(PROOFS) servers postgresql-18 elasticsearch \
-  schemas bench lint api size vulncheck fmt docs pictures host-jar clean
+  older-mongodb schemas bench lint api size vulncheck fmt docs pictures host-jar clean
 
 build:
 	@GO='$(GO)' scripts/build.sh -ldflags '$(LDFLAGS)' -o bin/troupe
@@ -66,6 +66,7 @@ test-integration seeds races bounds partitions storms kills copies once-kills pl
   databases keycloak pictures pipeline brokers older-kafka cdc-faults cdc-takeover cdc-large cdc-kills cdc-migrations s3-faults search-faults upgrade: servers
 seeds cdc-faults: postgresql-18
 seeds bounds search-faults: elasticsearch
+seeds mongodb: older-mongodb
 
 servers:
 	@scripts/test-deps.sh
@@ -73,8 +74,8 @@ servers:
 postgresql-18:
 	@scripts/test-deps.sh $@
 
-elasticsearch:
-	@scripts/test-deps.sh elasticsearch
+elasticsearch older-mongodb:
+	@scripts/test-deps.sh $@
 
 # PROOF runs go test with the proofs enabled. SEED=… repeats a run.
 PROOF = $(if $(SEED),TROUPE_SEED=$(SEED) RAPID_SEED=$(SEED)) scripts/test.sh proof $@

@@ -26,6 +26,7 @@
 #   jaeger       Jaeger, built from its Go module, for the proofs
 #   older-kafka  the brokers of Apache Kafka 3.9 and 2.8, for the proofs
 #   older-mysql  MySQL 5.7 and 8.0.21 from conda-forge, for the proofs
+#   older-mongodb  MongoDB 5.0 from conda-forge, for the proofs
 #   dist         the tools of make dist: JDK 17, Maven, umoci and zip
 #   packages     systemd, its container tool, rpm and a validator of Kubernetes manifests, for the proofs
 #   gate         shellcheck, the C compiler that the race detector needs, and the web UI's linters with Node.js
@@ -67,7 +68,7 @@ elasticsearch_dir="$servers/elasticsearch-$elasticsearch_version"
 all=(kafka postgresql postgresql-17 pgbouncer mariadb mysql vault seaweedfs opensearch chromium nginx iproute2 python
   node clients mongodb iceberg)
 [ $# -gt 0 ] || set -- "${all[@]}"
-all+=(postgresql-18 elasticsearch jaeger older-kafka older-mysql dist packages gate)
+all+=(postgresql-18 elasticsearch jaeger older-kafka older-mysql older-mongodb dist packages gate)
 for part; do
   if [[ " ${all[*]} " != *" $part "* ]]; then
     echo "test-deps: unknown part $part; the parts are: ${all[*]}" >&2
@@ -277,6 +278,10 @@ for part; do
       conda_install "mongodb=$mongodb_version" "$mongodb_dir" ||
       report "install conda-forge's package mongodb: put micromamba on PATH and run this script again," \
         "or name a mongod in TROUPE_TEST_MONGOD"
+    ;;
+  older-mongodb)
+    [ -e "$cache/older-mongodb/.complete" ] || conda_install mongodb=5.0.3 "$cache/older-mongodb" ||
+      report "install conda-forge's package mongodb 5.0: put micromamba on PATH and run this script again"
     ;;
   packages)
     [ -x "$validator_dir/bin/kubernetes-validate" ] ||

@@ -159,7 +159,7 @@ func TestServerFaultsAreWaits(t *testing.T) {
 	_, db := ownServer(t, "--setParameter", "enableTestCommands=1")
 	for _, fault := range []string{`"writeConcernError": {"code": 64, "errmsg": "timed out"}`, `"errorCode": 10107`,
 		`"errorCode": 14031`, `"closeConnection": true`} {
-		db.Run(`{"drop": "c"}`)
+		db.Must(nil, db.Collection("c").Drop(t.Context()))
 		w, values := write(t, db), []string{`{n: 1}`, `bad`, `{n: 2}`}
 		const command = `{"configureFailPoint": "failCommand", "mode": %q, "data": {"failCommands": ["update"], %s}}`
 		db.In("admin").Run(command, "alwaysOn", fault)

@@ -2,8 +2,10 @@ package mongodb_test
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -105,10 +107,18 @@ func TestInterruptedCopyKeepsItsToken(t *testing.T) {
 	})
 }
 
-func TestDropAndInsert(t *testing.T) {
+func TestDropAndInsert(t *testing.T) { dropAndInsert(t, mongotest.Shared) }
+
+func TestOlderServer(t *testing.T) {
+	t.Setenv(dbtest.EnvMongoDB, filepath.Join(tier.CacheDir(), "older-mongodb", "bin", "mongod"))
+	_, db := ownServer(t)
+	dropAndInsert(t, func(t testing.TB) *mongotest.DB { return mongotest.Open(t, db.URI, rand.Text()) })
+}
+
+func dropAndInsert(t *testing.T, open func(testing.TB) *mongotest.DB) {
 	onSources(t, func(t *testing.T, class string) {
 		for _, pipeline := range []string{"", `[{$match: {operationType: "insert"}}]`, `[{$unset: "to"}]`} {
-			db := mongotest.Shared(t)
+			db := open(t)
 			r := streaming(t, db, db.Config(class, "c", "capture.scope", "collection", "capture.target", db.Name()+".c",
 				"pipeline", pipeline, "cursor.pipeline", pipeline))
 			db.Run(`{"drop": "c"}`)

@@ -26,8 +26,8 @@ import (
 // MaxAwait bounds a request that finds no event, so that a task can pause and handle signals.
 const MaxAwait = 500 * time.Millisecond
 
-// The wire versions of MongoDB 4.4 and 6.0.
-const wire44, wire60 = 9, 17
+// wire60 is the wire version of MongoDB 6.0.
+const wire60 = 17
 
 // Options describes a change stream.
 type Options struct {
@@ -72,11 +72,7 @@ func (o *Options) Selects(n server.Namespace) bool {
 // hello returns the server's cluster time and wire version.
 func (r *Reader) hello(ctx context.Context) (now, wire int64, _ error) {
 	reply, err := r.Run(ctx, "admin", document.Of("hello", 1))
-	if wire = reply.Get("maxWireVersion").Int(); err == nil && wire < wire44 {
-		err = advice.With(connectors.ConfigError("the server is older than MongoDB 4.4, which needs the jar"),
-			advice.ServerSetting, advice.Restart("Upgrade the server, or install the connector's jar."))
-	}
-	return reply.Lookup("$clusterTime.clusterTime").Int(), wire, err
+	return reply.Lookup("$clusterTime.clusterTime").Int(), reply.Get("maxWireVersion").Int(), err
 }
 
 func (r *Reader) watch(ctx context.Context, pipeline []document.Doc,

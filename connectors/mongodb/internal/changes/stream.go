@@ -37,6 +37,7 @@ type Stream struct {
 	split     bool              // an event has exceeded 16 MB
 	fragments *document.Builder // nil between events
 	opened    int64             // a cluster time
+	reopened  Token             // the start of the cursor after the last invalidation
 	marked    time.Time
 	events    []Event
 
@@ -157,9 +158,28 @@ func (s *Stream) Fetch(ctx context.Context) ([]Event, error) {
 		s.advance(token)
 	}
 	if s.cursor.ID() == 0 { // a drop or a rename has invalidated the stream
-		return nil, s.open(ctx, token)
+		return nil, s.reopen(ctx, token)
 	}
 	return nil, nil
+}
+
+// reopen continues after an invalidation. If the pipeline removes that event, MongoDB 5.0 closes the cursor at an
+// earlier token, again and again. A cursor without the pipeline then supplies the event's token.
+func (s *Stream) reopen(ctx context.Context, last Token) error {
+	if bytes.Equal(last, s.reopened) {
+		stages := []document.Doc{document.Of("$match", document.Of("operationType", "invalidate"))}
+		cursor, err := s.reader.watch(ctx, stages, options.ChangeStream().SetStartAfter(bson.Raw(last)))
+		if err != nil {
+			return s.recover(ctx, err)
+		}
+		defer server.Release(cursor.Close)
+		if !cursor.Next(ctx) {
+			return s.reader.Explain(cursor.Err())
+		}
+		last = Token(document.Doc(cursor.Current).Get("_id").Doc())
+	}
+	s.reopened = bytes.Clone(last)
+	return s.open(ctx, s.reopened)
 }
 
 func (s *Stream) refreshMarks(ctx context.Context) (err error) {

@@ -87,6 +87,9 @@ func (c *Client) Explain(err error) error {
 	case code == noImage:
 		return advice.With(refused, advice.ServerSetting, advice.Restart("Enable changeStreamPreAndPostImages on "+
 			"the collection, and request images with whenAvailable until the stream has passed the older changes."))
+	case code == 0 && strings.Contains(err.Error(), "reports wire version"):
+		return advice.With(refused, advice.ServerSetting,
+			advice.Restart("Upgrade to MongoDB 4.4 or later, or install the connector's jar."))
 	case !isOutage(err) && !inConnection:
 		return refused
 	}

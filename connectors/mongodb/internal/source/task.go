@@ -212,7 +212,8 @@ func (t *task) records(events []changes.Event) ([]data.Record, error) {
 			return nil, err
 		}
 	}
-	if millis := events[0].Doc.Get("wallTime").Millis(); millis > 0 {
+	first := events[0].Doc // servers before 6.0 send no wallTime
+	if millis := cmp.Or(first.Get("wallTime").Millis(), first.Get("clusterTime").Millis()); millis > 0 {
 		tracecontext.CommittedAt(t.context, time.UnixMilli(millis))
 	}
 	return records, nil
