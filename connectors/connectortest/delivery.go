@@ -101,13 +101,18 @@ func (d *delivery) open(p int32) error {
 	})
 }
 
-// revoke takes a partition away without a commit, as when the task has lost it.
+// revoke takes a partition away without a commit, as when the task has lost it. Close may rewind the others.
 func (d *delivery) revoke(p int32) (err error) {
 	d.group.revoke(partition(p))
+	d.tc.takeRewinds()
 	if closer, ok := d.sink.(connectors.Closer); ok {
 		err = d.call(d.ctx, "Close", func(ctx context.Context) error {
 			return closer.Close(ctx, []connectors.TopicPartition{partition(p)})
 		})
+	}
+	for tp, offset := range d.tc.takeRewinds() {
+		d.next[tp] = offset
+		d.tc.SetPosition(tp, offset)
 	}
 	delete(d.next, partition(p))
 	d.publishAssignment()

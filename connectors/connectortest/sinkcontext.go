@@ -22,6 +22,7 @@ type sinkState struct {
 	group          *Group                                        // nil until it assigns a partition
 	plans          map[connectors.TopicPartition]connectors.Plan // as they were when the partitions were assigned
 	positions      map[connectors.TopicPartition]int64
+	rewinds        map[connectors.TopicPartition]int64
 	closing        map[connectors.TopicPartition]bool
 	topics         map[string]contract.Topic
 	reserved, peak int64
@@ -30,10 +31,11 @@ type sinkState struct {
 func newSinkState() sinkState {
 	return sinkState{woken: make(chan struct{}, 1), plans: make(map[connectors.TopicPartition]connectors.Plan),
 		positions: make(map[connectors.TopicPartition]int64), closing: make(map[connectors.TopicPartition]bool),
-		topics: make(map[string]contract.Topic)}
+		topics: make(map[string]contract.Topic), rewinds: make(map[connectors.TopicPartition]int64)}
 }
 
-// Sink returns the context for a sink task. It accepts and ignores rewinds, pauses and timeouts.
+// Sink returns the context for a sink task. It accepts and ignores rewinds, pauses and timeouts, except that a [Suite]
+// applies the rewinds of Close.
 func (c *Context) Sink() connectors.SinkTaskContext { return sinkContext{c} }
 
 // Errant returns the records that a sink task has reported.
@@ -76,12 +78,21 @@ func (c *Context) takeCommitRequest() (requested bool) {
 	return requested
 }
 
+// takeRewinds returns the rewinds that a sink task has requested since the last call.
+func (c *Context) takeRewinds() (to map[connectors.TopicPartition]int64) {
+	c.locked(func() { to, c.sink.rewinds = c.sink.rewinds, make(map[connectors.TopicPartition]int64) })
+	return to
+}
+
 type sinkContext struct{ *Context }
 
-func (sinkContext) Offset(map[connectors.TopicPartition]int64) {}
-func (sinkContext) Timeout(time.Duration)                      {}
-func (sinkContext) Pause(...connectors.TopicPartition) error   { return nil }
-func (sinkContext) Resume(...connectors.TopicPartition) error  { return nil }
+func (s sinkContext) Offset(to map[connectors.TopicPartition]int64) {
+	s.locked(func() { maps.Copy(s.sink.rewinds, to) })
+}
+
+func (sinkContext) Timeout(time.Duration)                     {}
+func (sinkContext) Pause(...connectors.TopicPartition) error  { return nil }
+func (sinkContext) Resume(...connectors.TopicPartition) error { return nil }
 
 func (s sinkContext) Wake() {
 	select {

@@ -12,7 +12,7 @@ import (
 
 func icebergSuites() map[string]suites {
 	var catalog *icebergtest.Catalog
-	return map[string]suites{"IcebergSinkConnector": {"append": {
+	return map[string]suites{"IcebergSink": {"append": {
 		Config: func(t testing.TB) map[string]string {
 			catalog = icebergtest.New(t)
 			config := settings("iceberg.tables", "db.records", "iceberg.tables.auto-create-enabled", "true",
