@@ -39,6 +39,8 @@ type RecordPage struct {
 	More       bool             `json:"more"` // a selected partition has offsets after Next
 	// Partial reports whether a limit of time or bytes ended the search for the page's records.
 	Partial bool `json:"partial"`
+	// OpenTransaction reports whether an open transaction hides the newest records of a selected partition.
+	OpenTransaction bool `json:"open_transaction"`
 }
 
 // PartitionRange is the offsets of a partition from Start up to, but not including, End.

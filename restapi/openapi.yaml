@@ -2906,6 +2906,7 @@ components:
         next: {type: string, description: The cursor of the following records.}
         more: {type: boolean, description: Whether offsets follow that cursor.}
         partial: {type: boolean, description: Whether a limit of time or bytes ended the search.}
+        open_transaction: {type: boolean, description: Whether an open transaction hides newer records.}
         partitions:
           type: array
           items:

@@ -69,7 +69,20 @@ func decode(schemas *schemaReader, r *kgo.Record, b []byte) cluster.RecordPart {
 		part = plain(b)
 		part.Problem = preview.Printer{Limit: headerBytes}.Cut(err.Error())
 	}
+	if part.Format == "avro" && header == nil && isLong(schemas, r.Topic, b) {
+		return plain(b)
+	}
 	return part
+}
+
+// isLong reports whether b, which decodes as Avro, is a 64-bit number whose first bytes only resemble a schema id.
+// The converter ignores bytes after a value, but real Avro data does not decode without its last byte.
+func isLong(schemas *schemaReader, topic string, b []byte) bool {
+	if len(b) != 8 {
+		return false
+	}
+	_, err := schemas.read(topic, nil, b[:7])
+	return err == nil
 }
 
 func isJSONObject(b []byte) bool { return bytes.HasPrefix(b, []byte("{")) && json.Valid(b) }

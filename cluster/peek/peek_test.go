@@ -76,7 +76,7 @@ func TestRead(t *testing.T) {
 		"future":         {cluster.RecordQuery{Limit: 10, Time: new(time.Now())}, nil},
 		"beyond the end": {cluster.RecordQuery{Limit: 10, Offset: new(int64(1000))}, nil},
 	} {
-		if got, page := keysOf(row.query); !slices.Equal(got, row.want) || page.Partial {
+		if got, page := keysOf(row.query); !slices.Equal(got, row.want) || page.Partial || page.OpenTransaction {
 			t.Errorf("%s: got %v and %+v, want %v", name, got, page, row.want)
 		}
 	}

@@ -49,7 +49,8 @@ type search struct {
 	cluster.RecordQuery
 	backward bool
 	lanes    []*lane
-	kept     int // bytes
+	kept     int  // bytes
+	hidden   bool // a lane ends at an open transaction
 }
 
 // read returns a page without its records, and those records before decoding.
@@ -72,6 +73,7 @@ func read(ctx context.Context, client *kgo.Client, q cluster.RecordQuery) (*clus
 	}
 	page := &cluster.RecordPage{Records: []cluster.Record{}, Partitions: ranges, Partial: len(open) > 0}
 	page.Next, page.More = s.cursor()
+	page.OpenTransaction = s.hidden
 	return page, records, nil
 }
 
@@ -85,6 +87,11 @@ func (s *search) position(ctx context.Context, adm *kadm.Client) (ranges []clust
 	if err == nil && s.Time != nil {
 		first, err = s.offsets(adm.ListOffsetsAfterMilli(ctx, max(s.Time.UnixMilli(), 0), s.Topic))
 	}
+	if err != nil {
+		return nil, err
+	}
+	// Listed before the committed offsets, so that a record that arrives between both does not count as hidden.
+	written, err := s.offsets(adm.ListEndOffsets(ctx, s.Topic))
 	if err != nil {
 		return nil, err
 	}
@@ -103,6 +110,7 @@ func (s *search) position(ctx context.Context, adm *kadm.Client) (ranges []clust
 		l.low = l.from
 		if s.Partition == nil || *s.Partition == p {
 			s.lanes = append(s.lanes, l)
+			s.hidden = s.hidden || written[p] > l.End
 		}
 	}
 	if len(s.lanes) == 0 {

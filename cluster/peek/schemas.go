@@ -133,6 +133,9 @@ func (s *schemaReader) read(topic string, header, b []byte) (part cluster.Record
 	if err != nil {
 		return part, err
 	}
+	if kind == registry.Protobuf {
+		value = unsigned(value, schema)
+	}
 	w := valuejson.Writer{Pairs: true, Date: appendDate}
 	formats := map[registry.Type]string{registry.Avro: "avro", registry.Protobuf: "protobuf",
 		registry.JSON: "json_schema"}

@@ -73,6 +73,9 @@ func (p *peeker) run(ctx context.Context) error {
 		} else if len(page.Records) == 0 && !p.follow {
 			fmt.Fprintln(p.Err, "No records.")
 		}
+		if page.OpenTransaction && !page.More && !query.Has("cursor") {
+			fmt.Fprintln(p.Err, "Newer records are hidden until an open transaction ends.")
+		}
 		if !p.follow || !page.More && !retry.Sleep(ctx, time.Second) {
 			return nil
 		}

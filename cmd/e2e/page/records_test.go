@@ -72,6 +72,40 @@ func registryRecords(t *testing.T, topic, registry string) (records []*kgo.Recor
 		Headers: []kgo.RecordHeader{{Key: "__value_schema_id", Value: framed[:5]}}})
 }
 
+// checkNumbers reads an unsigned number, an Avro value of eight bytes, and a long that starts with the same schema id.
+func checkNumbers(t *testing.T, url, broker, registry string) {
+	config := map[string]string{"schema.registry.url": registry}
+	a, err := avro.New(config, true)
+	kafkatest.Check(t, err)
+	a.Bind(t.Context())
+	key, err := a.FromConnect("numbers", data.StringSchema, data.OfString("hi"), nil)
+	kafkatest.Check(t, err)
+	p, err := protobuf.New(config, false)
+	kafkatest.Check(t, err)
+	p.Bind(t.Context())
+	hash := data.NewSchema(data.Int64).Param("io.confluent.connect.protobuf.Type", "uint64").MustBuild()
+	schema := data.NewStructSchema().Name("Row").Field("hash", hash).Field("signed", data.Int64Schema).MustBuild()
+	row := data.NewStruct(schema, []data.Value{data.OfInt64(-1), data.OfInt64(-1)})
+	value, err := p.FromConnect("numbers", schema, data.OfStruct(row), nil)
+	kafkatest.Check(t, err)
+	harness.CreateTopic(t, broker, "numbers", 1)
+	harness.ProduceRecords(t, broker, &kgo.Record{Topic: "numbers", Key: key, Value: value},
+		&kgo.Record{Topic: "numbers", Key: append(key[:5:5], 0, 0, 7)})
+	command(t, url, 0, `(?s)key +"hi".*"hash":18446744073709551615,"signed":-1}.*key +\(hex\) \w{10}000007\n`,
+		"peek", "numbers")
+}
+
+func checkOpenTransaction(t *testing.T, b *browsertest.Browser, url, broker string) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.TransactionalID("open"),
+		kgo.TransactionTimeout(10*time.Minute))
+	kafkatest.Check(t, err)
+	defer client.Close()
+	kafkatest.Check(t, client.BeginTransaction())
+	kafkatest.Check(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "mixed"}).FirstErr())
+	command(t, url, 0, "hidden until an open transaction ends", "peek", "mixed", "--count", "1")
+	b.See(".records", "hidden until an open transaction ends")
+}
+
 // TestRecords reads records and templates from troupe dev, with the commands and the web UI.
 func TestRecords(t *testing.T) {
 	harness.Parallel(t)
@@ -124,6 +158,9 @@ func TestRecords(t *testing.T) {
 	harness.ProduceLines(t, broker, "mixed", "later")
 	follower.WaitLog("mixed-0@26\nmixed-0@27\n")
 	b.See(".records tbody", `^\s*27 .*later`)
+
+	checkNumbers(t, url, broker, banner[3])
+	checkOpenTransaction(t, b, url, broker)
 
 	b.Click("Nodes")
 	b.See("table", `\d%.*\d\sMB`)

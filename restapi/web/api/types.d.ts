@@ -446,6 +446,7 @@ export interface RecordPage {
   next: string;
   more: boolean;
   partial: boolean;
+  open_transaction: boolean;
 }
 
 export interface NodeUsage {

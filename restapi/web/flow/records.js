@@ -132,9 +132,11 @@ const partitionOptions = (page) => [
 function Page({ page, newest, onNext }) {
   const rows = newest ? page.records.toReversed() : page.records;
   const partial = "The search reached its limit of time or bytes. Choose a partition or a position.";
+  const hidden = "Newer records are hidden until an open transaction ends.";
   return html`
     ${page.partial && html`<${Notice} tone="info">${partial}<//>`}
     <${Table} columns=${columns} rows=${rows} keyOf=${idOf} empty="No records" />
+    ${page.open_transaction && !page.more && html`<p class="panel-text muted">${hidden}</p>`}
     ${page.more && html`<div class="panel-text"><button onClick=${onNext}>Next records</button></div>`}
   `;
 }
