@@ -73,7 +73,7 @@ export function useDraft(stored, initial) {
     warningsOf: (key) => messagesOf(review?.warnings, key),
 
     /**
-     * Takes a keystroke. It requests no review, because plugins log in to their databases to validate.
+     * Takes a keystroke or a tick. It requests no review, because plugins log in to their databases to validate.
      * @param {string} key
      * @param {string} value
      */

@@ -35,7 +35,7 @@ function Choices({ choices, name, single, draft }) {
   /** @param {string} value */
   const toggle = (value) => {
     const others = single ? [] : chosen.filter((other) => other !== value);
-    draft.assign({ [name]: (chosen.includes(value) ? others : [...others, value]).join(",") });
+    draft.type(name, (chosen.includes(value) ? others : [...others, value]).join(","));
   };
   const matching = choices.filter((choice) => choice.name.toLowerCase().includes(search.toLowerCase()));
   /** @param {Choice} choice */
