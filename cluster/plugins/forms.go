@@ -95,6 +95,7 @@ func captureForm(database field, values settings, own ...field) form {
 			required("topic.prefix", "The start of each topic's name. The table's qualified name follows."),
 		}, own, []field{
 			optional("snapshot.mode", "initial reads the existing rows first; no_data sends only later changes."),
+			optional("skipped.operations", "none also sends TRUNCATE, which a sink must handle. t ignores it."),
 		}),
 		values:  values,
 		listing: settings{"table.include.list": "", "table.exclude.list": "", "topic.prefix": "listing"},
@@ -106,7 +107,8 @@ func postgresForm() form {
 		settings{"publication.autocreate.mode": "filtered", "publish.via.partition.root": "true",
 			"troupe.publish.without.identity": "false", "troupe.reselect.generated.columns": "true"},
 		required("slot.name", "A replication slot for this connector alone: lower-case letters, digits and _."),
-		required("publication.name", "A publication for this connector alone. Both are created if they are missing."))
+		required("publication.name", "A publication for this connector alone. Both are created if they are missing."),
+		optional("troupe.exact.values", "true loses no value, but sends numeric, timestamp and arrays as text."))
 	f.inert = []string{"database.include.list", "database.exclude.list"}
 	return f
 }
@@ -158,8 +160,9 @@ func debeziumSinkForm() form {
 		values: settings{"insert.mode": "upsert", "primary.key.mode": "record_key", "delete.enabled": "true"},
 		fields: slices.Concat([]field{topicsField()}, jdbcFields("connection.username"), []field{
 			optional("collection.name.format", "The name of the table, such as ${topic} or ${source.table}."),
-			optional("schema.evolution", "basic creates missing tables and columns; none expects them."),
-			optional("truncate.enabled", "Whether a truncate event empties the table."),
+			optional("schema.evolution", "basic creates missing tables and columns; none expects them. "+
+				"For tables with the source's column types, use troupe copy."),
+			optional("truncate.enabled", "Whether TRUNCATE is applied. The source needs skipped.operations=none."),
 		})}
 }
 
