@@ -23,7 +23,7 @@ func mongoSourceForm() form {
 	const text = "org.apache.kafka.connect.storage.StringConverter"
 	return form{keywords: "mongodb atlas cdc change stream database",
 		values: settings{"startup.mode": "copy_existing", "publish.full.document.only.tombstone.on.delete": "true",
-			"key.converter": text, "value.converter": text},
+			"key.converter": text, "value.converter": text, "change.stream.full.document": "updateLookup"},
 		fields: []field{mongoURIField("connection.uri"),
 			optional("database", "The database to watch. Empty: all."),
 			optional("collection", "The collection to watch. Empty: all."),
