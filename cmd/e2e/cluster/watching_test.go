@@ -180,7 +180,8 @@ func dashboardsLack(t *testing.T, c *harness.Cluster) string {
 	t.Helper()
 	page := scrapeAll(c)
 	// This cluster has no database and no search server, so their metrics are checked against the manual's lists.
-	for file, prefix := range map[string]string{"metrics.md": "troupe_cdc_", "search.md": "troupe_search_"} {
+	prefixes := map[string]string{"metrics.md": "troupe_(?:cdc|verify)_", "search.md": "troupe_search_"}
+	for file, prefix := range prefixes {
 		listed, err := os.ReadFile(filepath.Join("docs", file))
 		if err != nil {
 			t.Fatal(err)
