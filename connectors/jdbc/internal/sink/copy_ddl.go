@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupeio/troupe/connectors/internal/copytype"
 	"github.com/troupeio/troupe/connectors/internal/database"
-	"github.com/troupeio/troupe/connectors/jdbc/internal/copytype"
 	"github.com/troupeio/troupe/internal/tablecopy"
 )
 

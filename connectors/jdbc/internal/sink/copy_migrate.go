@@ -10,8 +10,8 @@ import (
 
 	"github.com/troupeio/troupe/codec/data"
 	"github.com/troupeio/troupe/connectors"
+	"github.com/troupeio/troupe/connectors/internal/copytype"
 	"github.com/troupeio/troupe/connectors/internal/database"
-	"github.com/troupeio/troupe/connectors/jdbc/internal/copytype"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/tablecopy"

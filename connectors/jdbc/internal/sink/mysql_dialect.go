@@ -12,8 +12,8 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors/internal/copytype"
 	"github.com/troupeio/troupe/connectors/internal/database"
-	"github.com/troupeio/troupe/connectors/jdbc/internal/copytype"
 )
 
 const mysqlWideScale = 30

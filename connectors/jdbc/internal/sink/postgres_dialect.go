@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/troupeio/troupe/codec/data"
-	"github.com/troupeio/troupe/connectors/jdbc/internal/copytype"
+	"github.com/troupeio/troupe/connectors/internal/copytype"
 )
 
 var postgresDialect = dialect{

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/troupeio/troupe/codec/data"
-	"github.com/troupeio/troupe/connectors/jdbc/internal/copytype"
+	"github.com/troupeio/troupe/connectors/internal/copytype"
 )
 
 var sqliteDialect = dialect{

@@ -9,7 +9,7 @@ import (
 )
 
 func TestDocumentedTypes(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/copy-types.md")
+	page, err := os.ReadFile("../../../docs/copy-types.md")
 	if err != nil {
 		t.Fatal(err)
 	}

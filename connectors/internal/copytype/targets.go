@@ -52,25 +52,25 @@ func mysqlToPostgres(t Type) string {
 	case t.binary(), t.spatial():
 		return "bytea"
 	}
-	switch t.word() {
+	switch t.Word() {
 	case "decimal":
-		return fmt.Sprintf("numeric(%d,%d)", t.arg(0, 10), t.arg(1, 0))
+		return fmt.Sprintf("numeric(%d,%d)", t.Arg(0, 10), t.Arg(1, 0))
 	case "float":
 		return "real"
 	case "double":
 		return "double precision"
 	case "bit":
-		return fmt.Sprintf("bit(%d)", t.arg(0, 1))
+		return fmt.Sprintf("bit(%d)", t.Arg(0, 1))
 	case "char", "varchar":
-		return fmt.Sprintf("character varying(%d)", max(t.arg(0, 1), 1))
+		return fmt.Sprintf("character varying(%d)", max(t.Arg(0, 1), 1))
 	case "date", "json", "uuid":
 		return t.Name
 	case "time":
 		return "interval"
 	case "datetime":
-		return fmt.Sprintf("timestamp(%d) without time zone", t.arg(0, 0))
+		return fmt.Sprintf("timestamp(%d) without time zone", t.Arg(0, 0))
 	case "timestamp":
-		return fmt.Sprintf("timestamp(%d) with time zone", t.arg(0, 0))
+		return fmt.Sprintf("timestamp(%d) with time zone", t.Arg(0, 0))
 	case "vector":
 		return "real[]"
 	}
@@ -84,10 +84,10 @@ func ForSQLite(d *tablecopy.Definition, _ Server) []tablecopy.Column {
 	mysql := d.Server != tablecopy.PostgreSQL
 	for i, c := range d.Columns {
 		typ := "text"
-		switch t := baseOf(d, c.Type); {
+		switch t := BaseOf(d, c.Type); {
 		case t.Array:
 		case t.bits() > 0 && t.bits() < 64, t.Name == "boolean", t.Name == "oid", t.Name == "year",
-			mysql && t.Name == "bit" && t.arg(0, 1) < 64:
+			mysql && t.Name == "bit" && t.Arg(0, 1) < 64:
 			typ = "integer"
 		case t.size(!mysql).family == "float":
 			typ = "real"
@@ -108,9 +108,9 @@ func ForMySQL(d *tablecopy.Definition, s Server) []tablecopy.Column {
 	for i := range columns {
 		c, key := &columns[i], slices.Contains(d.Key, i)
 		if d.Server == tablecopy.PostgreSQL {
-			c.Type, c.Charset, c.Collation = postgresToMySQL(baseOf(d, c.Type), s), "", ""
+			c.Type, c.Charset, c.Collation = postgresToMySQL(BaseOf(d, c.Type), s), "", ""
 			if t := Parse(c.Type); t.Name == "varchar" && !key {
-				if n := t.arg(0, 0); n <= room {
+				if n := t.Arg(0, 0); n <= room {
 					room -= n
 				} else {
 					c.Type = "longtext"
@@ -145,7 +145,7 @@ func limitKey(columns []tablecopy.Column, key []int, room int) {
 		case t.bits() > 0:
 			room -= 8
 		default:
-			room -= max(t.arg(0, 0), 16)
+			room -= max(t.Arg(0, 0), 16)
 		}
 	}
 	slices.SortStableFunc(varying, func(a, b int) int { return sizeOf(a).whole - sizeOf(b).whole })
@@ -169,7 +169,7 @@ func limitKey(columns []tablecopy.Column, key []int, room int) {
 
 func betweenMySQLs(sql string, s Server) string {
 	switch t := Parse(sql); {
-	case s.MariaDB && t.Name == "json", !s.MariaDB && t.word() == "decimal" && t.arg(1, 0) > 30:
+	case s.MariaDB && t.Name == "json", !s.MariaDB && t.Word() == "decimal" && t.Arg(1, 0) > 30:
 		return "longtext"
 	case !s.MariaDB && t.Name == "uuid":
 		return "char(36)"
@@ -197,8 +197,8 @@ func postgresToMySQL(t Type, s Server) string {
 	case "double precision":
 		return "double"
 	case "numeric":
-		scale := max(t.arg(1, 0), 0)
-		digits := max(t.arg(0, 0)-t.arg(1, 0), 0) + scale
+		scale := max(t.Arg(1, 0), 0)
+		digits := max(t.Arg(0, 0)-t.Arg(1, 0), 0) + scale
 		if t.Args != "" && digits <= 65 && (scale <= 30 || s.MariaDB && scale <= 38) {
 			return fmt.Sprintf("decimal(%d,%d)", digits, scale)
 		}
@@ -206,20 +206,20 @@ func postgresToMySQL(t Type, s Server) string {
 		return "decimal(23,4)"
 	case "character", "character varying":
 		if t.Args != "" {
-			return fmt.Sprintf("varchar(%d)", t.arg(0, 1))
+			return fmt.Sprintf("varchar(%d)", t.Arg(0, 1))
 		}
 	case "uuid":
 		return "char(36)"
 	case "bytea":
 		return "longblob"
 	case "bit":
-		if t.arg(0, 65) <= 64 {
-			return fmt.Sprintf("bit(%d)", t.arg(0, 1))
+		if t.Arg(0, 65) <= 64 {
+			return fmt.Sprintf("bit(%d)", t.Arg(0, 1))
 		}
 	case "time without time zone":
-		return fmt.Sprintf("time(%d)", t.arg(0, 6))
+		return fmt.Sprintf("time(%d)", t.Arg(0, 6))
 	case "timestamp without time zone", "timestamp with time zone":
-		return fmt.Sprintf("datetime(%d)", t.arg(0, 6))
+		return fmt.Sprintf("datetime(%d)", t.Arg(0, 6))
 	}
 	return "longtext"
 }

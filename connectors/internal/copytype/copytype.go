@@ -54,8 +54,8 @@ func Check(d *tablecopy.Definition) error {
 	return nil
 }
 
-// arg returns the i-th argument, or the given default.
-func (t Type) arg(i, absent int) int {
+// Arg returns the i-th argument, or the given default.
+func (t Type) Arg(i, absent int) int {
 	if args := strings.Split(t.Args, ","); i < len(args) {
 		if n, err := strconv.Atoi(args[i]); err == nil {
 			return n
@@ -64,7 +64,7 @@ func (t Type) arg(i, absent int) int {
 	return absent
 }
 
-func (t Type) word() string {
+func (t Type) Word() string {
 	word, _, _ := strings.Cut(t.Name, " ")
 	return word
 }
@@ -73,15 +73,15 @@ func (t Type) unsigned() bool { return strings.Contains(t.Name, " unsigned") }
 
 // bits returns the number of bits in the largest value of an integer type, or 0.
 func (t Type) bits() int {
-	n := map[string]int{"tinyint": 7, "smallint": 15, "mediumint": 23, "int": 31, "integer": 31, "bigint": 63}[t.word()]
+	n := map[string]int{"tinyint": 7, "smallint": 15, "mediumint": 23, "int": 31, "integer": 31, "bigint": 63}[t.Word()]
 	if n > 0 && t.unsigned() {
 		n++
 	}
 	return n
 }
 
-// baseOf returns the type beneath all domains.
-func baseOf(d *tablecopy.Definition, sql string) Type {
+// BaseOf returns the type beneath all domains.
+func BaseOf(d *tablecopy.Definition, sql string) Type {
 	for _, t := range slices.Backward(d.Types) {
 		if t.Kind == "d" && t.Name == sql {
 			sql = t.Base
@@ -98,23 +98,23 @@ type size struct {
 
 func (t Type) size(postgres bool) size {
 	const unlimited = math.MaxInt32
-	switch word := t.word(); word {
+	switch word := t.Word(); word {
 	case "numeric", "decimal":
 		if t.Args == "" {
 			return size{"number", unlimited, unlimited}
 		}
-		return size{"number", t.arg(0, 0) - t.arg(1, 0), t.arg(1, 0)}
+		return size{"number", t.Arg(0, 0) - t.Arg(1, 0), t.Arg(1, 0)}
 	case "real", "float":
-		return size{"float", 4, t.arg(1, unlimited)}
+		return size{"float", 4, t.Arg(1, unlimited)}
 	case "double":
-		return size{"float", 8, t.arg(1, unlimited)}
+		return size{"float", 8, t.Arg(1, unlimited)}
 	case "char", "varchar", "character":
 		if t.Name == "char" || t.Name == "character" { // it pads its values, so it cannot hold a varying type
-			return size{"text", t.arg(0, 1), 0}
+			return size{"text", t.Arg(0, 1), 0}
 		}
-		return size{"text", t.arg(0, unlimited), 1}
+		return size{"text", t.Arg(0, unlimited), 1}
 	case "varbinary":
-		return size{"blob", t.arg(0, 0), 1}
+		return size{"blob", t.Arg(0, 0), 1}
 	case "tinytext", "text", "mediumtext", "longtext", "tinyblob", "blob", "mediumblob", "longblob":
 		prefix, family := word[:len(word)-4], word[len(word)-4:]
 		if postgres || prefix == "long" {
@@ -123,16 +123,16 @@ func (t Type) size(postgres bool) size {
 		return size{family, map[string]int{"tiny": 1 << 8, "": 1 << 16, "medium": 1 << 24}[prefix], 2}
 	case "time", "timestamp", "datetime", "interval":
 		if postgres {
-			return size{t.Name, 0, t.arg(0, 6)}
+			return size{t.Name, 0, t.Arg(0, 6)}
 		}
-		return size{t.Name, 0, t.arg(0, 0)}
+		return size{t.Name, 0, t.Arg(0, 0)}
 	case "year":
 		return size{family: word}
 	case "geomcollection", "geometrycollection":
 		return size{family: "geometrycollection"}
 	}
 	if t.Name == "bit varying" || t.Name == "bit" && !postgres {
-		return size{t.Name, t.arg(0, unlimited), 0}
+		return size{t.Name, t.Arg(0, unlimited), 0}
 	}
 	return size{family: t.Name + "(" + t.Args}
 }
