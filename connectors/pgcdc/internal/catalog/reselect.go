@@ -145,6 +145,10 @@ func (t *Table) Complete(ctx context.Context, s Selector, op cdc.Op, m *pgoutput
 			m.New[i] = cells[n]
 			m.Size += len(cells[n].Text)
 		case n >= required:
+		case err != nil && t.needsValue(i):
+			if m.New[i].Kind = 'n'; !t.Core.Exact.Outdated { // otherwise a snapshot of the table follows
+				t.Core.ValueLost(i, whatUnreadable, cureUnreadable)
+			}
 		case err != nil:
 			t.Core.ValueLost(i, whatUnreadable, cureUnreadable)
 		case t.removalFollows(s):
@@ -158,6 +162,9 @@ func (t *Table) Complete(ctx context.Context, s Selector, op cdc.Op, m *pgoutput
 	}
 	return nil
 }
+
+// needsValue reports whether a column belongs to a copy whose sink replaces whole rows, and so refuses a placeholder.
+func (t *Table) needsValue(column int) bool { return t.Core.Exact != nil && t.Core.Reselects(column) }
 
 var cureHidden = advice.Outside("Check that no row-level security hides rows from database.user, and that deletes " +
 	"are published and not skipped.")
@@ -175,7 +182,7 @@ func (t *Table) supersede(column int, cell *pgoutput.Cell) {
 		t.Core.ValueLost(column, "lacks its value in the keys of changes whose row a query no longer found",
 			advice.Edit("Use the columns of the replica identity as the key.", "message.key.columns"))
 		return
-	case t.attributes[column].unlogged:
+	case t.attributes[column].unlogged, t.needsValue(column):
 	case !t.Core.LacksPlaceholder(column), run.Settings.Mode("event.converting.failure.handling.mode") == "fail":
 		return
 	}
@@ -218,7 +225,8 @@ func (t *Table) missing(op cdc.Op, m *pgoutput.Message, eager bool) (columns, op
 		if cell.Kind != 'u' || !t.Core.Needs(i) {
 			continue
 		}
-		if newKey || t.attributes[i].unlogged || t.Core.LacksPlaceholder(i) || slices.Contains(t.Core.Key, i) {
+		if newKey || t.attributes[i].unlogged || t.Core.LacksPlaceholder(i) || slices.Contains(t.Core.Key, i) ||
+			t.needsValue(i) {
 			columns = append(columns, i)
 		} else if eager {
 			optional = append(optional, i)
