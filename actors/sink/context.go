@@ -38,6 +38,9 @@ func (c sinkContext) Offset(offsets map[connectors.TopicPartition]int64) {
 	maps.Copy(c.r.rewinds, offsets)
 }
 
+// KafkaConnection implements [contract.Connected].
+func (c sinkContext) KafkaConnection() map[string]string { return c.r.parts.Load().Connection }
+
 // Timeout implements [connectors.SinkTaskContext].
 func (c sinkContext) Timeout(d time.Duration) { c.r.timeout, c.r.wake = d, d }
 

@@ -26,6 +26,8 @@ import (
 type Parts struct {
 	// Limit fails the task when the group assigns it a topic outside the limit.
 	Limit topiclimit.Limit
+	// Connection has the consumer's properties that select the cluster and log in.
+	Connection map[string]string
 
 	Task       connectors.SinkTask
 	TaskClass  string

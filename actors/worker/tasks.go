@@ -507,6 +507,7 @@ func (b *builder) sink(ctx context.Context) (_ *sink.Parts, err error) {
 	}
 	p.chain.Host.Adopt(out.Task)
 	out.Limit = b.guard().limit
+	out.Connection = kafkaprops.Connection(props)
 	out.OnlyChosenOffsets = b.w.verbatim(p.config)
 	out.FirstRecords = b.w.firstRecords(b.id.Connector, p.config)
 	out.NewClient = func(extra ...kgo.Opt) (*kgo.Client, error) {

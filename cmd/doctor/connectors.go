@@ -25,6 +25,7 @@ import (
 	"github.com/troupeio/troupe/connectors/configprovider"
 	"github.com/troupeio/troupe/connectors/connectconfig"
 	"github.com/troupeio/troupe/internal/commonconfig"
+	"github.com/troupeio/troupe/internal/contract"
 	"github.com/troupeio/troupe/internal/family"
 	"github.com/troupeio/troupe/internal/kafkaprops"
 )
@@ -118,17 +119,34 @@ func (d *doctor) examineConnector(ctx context.Context, c *connectorReport, catal
 		d.examineNames(c, config)
 		d.examineParts(ctx, c, plugin.Kind, raw, config)
 		d.examineRisks(ctx, c, catalog, raw, config)
-		if plugin.Takeover != nil {
-			warnings := plugin.Takeover(ctx, config)
-			for _, setting := range slices.Sorted(maps.Keys(warnings)) {
-				c.add(levelNote, setting, warnings[setting], "")
-			}
-		}
+		d.examineTakeover(ctx, c, plugin, config)
 	}
 	if held.Configs.Inconsistent(c.Name) {
 		c.add(levelNote, "tasks", "their configurations are incomplete, as after a crash or compaction; they are made anew", "")
 	}
 	d.examineOffsets(ctx, c, config, held)
+}
+
+// examineTakeover adds the differences between a built-in connector and its jar, and any work that the jar must finish.
+func (d *doctor) examineTakeover(ctx context.Context, c *connectorReport, plugin *connectors.Plugin,
+	config map[string]string) {
+	if plugin.Takeover == nil {
+		return
+	}
+	warnings := plugin.Takeover(ctx, config)
+	for _, setting := range slices.Sorted(maps.Keys(warnings)) {
+		c.add(levelNote, setting, warnings[setting], "")
+	}
+	successor, ok := plugin.NewConnector().(contract.Successor)
+	if !ok {
+		return
+	}
+	connection := kafkaprops.Connection(kafkaprops.ConsumerProps(d.props, config, c.Name, "doctor"))
+	if err := successor.CheckTakeover(ctx, config, connection); connectors.IsRetriable(err) {
+		c.add(levelNotChecked, "takeover", err.Error(), "")
+	} else if err != nil {
+		c.add(levelProblem, "takeover", err.Error(), "")
+	}
 }
 
 // examineRisks adds the risks of a connector. For change data capture, it adds the warnings about the settings too.

@@ -118,6 +118,7 @@ type WorkerSourceTask interface {
 type WorkerSinkTask interface {
 	SinkTask
 	connectors.ConsumerGroup
+	Connected
 	Background
 }
 
@@ -148,8 +149,8 @@ type OffsetLister interface {
 
 // Connected is a context that knows the task's Kafka cluster.
 type Connected interface {
-	// KafkaConnection returns the properties with which the task's producer selects the cluster and logs in. The
-	// caller must not change them.
+	// KafkaConnection returns the properties with which the task's producer or consumer selects the cluster and logs
+	// in. The caller must not change them.
 	KafkaConnection() map[string]string
 }
 

@@ -1,6 +1,10 @@
 package contract
 
-import "github.com/troupeio/troupe/codec/data"
+import (
+	"context"
+
+	"github.com/troupeio/troupe/codec/data"
+)
 
 // OfflineValidator is a built-in connector that can check a configuration without contacting any server.
 type OfflineValidator interface {
@@ -24,6 +28,13 @@ type Archiver interface {
 type JarReplacement interface {
 	// ValidateReplacing returns errors by setting, or nil. jar is the jar's version, or "" if there is none.
 	ValidateReplacing(jar string, config map[string]string) map[string][]string
+}
+
+// Successor is a built-in sink connector that cannot take over from its jar at every moment.
+type Successor interface {
+	// CheckTakeover returns the reason why its tasks would refuse to start now, or nil. The connector is not started,
+	// config is resolved, and connection is as in [Connected].
+	CheckTakeover(ctx context.Context, config, connection map[string]string) error
 }
 
 // NullableSupport is the connector of a jar, whose responses about exactly-once delivery can be null.

@@ -3,6 +3,7 @@ package kafkaprops
 import (
 	"cmp"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -51,12 +52,17 @@ func (c Client) Options(tc connectors.Context) ([]kgo.Opt, error) {
 	if task, ok := tc.(contract.Connected); ok {
 		connection = task.KafkaConnection()
 	}
-	res, err := c.build(connection, Env{Logger: tc.Log()})
+	return c.OptionsFor(connection, tc.Log())
+}
+
+// OptionsFor is [Client.Options] with the task's connection given directly.
+func (c Client) OptionsFor(connection map[string]string, log *slog.Logger) ([]kgo.Opt, error) {
+	res, err := c.build(connection, Env{Logger: log})
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range res.Report.Unknown {
-		tc.Log().Warn("unknown Kafka client property has no effect", "setting", c.Prefix+name)
+		log.Warn("unknown Kafka client property has no effect", "setting", c.Prefix+name)
 	}
 	return res.Opts, nil
 }
