@@ -6,6 +6,7 @@ import (
 	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/iceberg/internal/settings"
 	"github.com/troupeio/troupe/connectors/iceberg/internal/sink"
+	"github.com/troupeio/troupe/connectors/iceberg/internal/takeover"
 	"github.com/troupeio/troupe/connectors/internal/keydef"
 )
 
@@ -14,7 +15,7 @@ func Plugins() []connectors.Plugin {
 	return []connectors.Plugin{{
 		Class: "org.apache.iceberg.connect.IcebergSinkConnector", TaskClass: "org.apache.iceberg.connect.IcebergSinkTask",
 		Kind: connectors.SinkKind, Version: connectors.TroupeVersion,
-		Def: settings.Def, Lacks: settings.Lacks, LongNumbers: true,
+		Def: settings.Def, Lacks: settings.Lacks, Takeover: takeover.Warnings, LongNumbers: true,
 		Yields:       func(string, map[string]string) bool { return true },
 		NewConnector: func() connectors.Connector { return &connector{keydef.Connector{Def: settings.Def}} },
 		NewSinkTask:  func() connectors.SinkTask { return new(sink.Task) },

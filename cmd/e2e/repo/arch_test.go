@@ -21,7 +21,7 @@ var floors = []string{"codec", "connectors", "actors", "cluster", "restapi", "cm
 
 // kafkaUsers create Kafka clients. The connectors among them take their options from internal/kafkaprops.
 var kafkaUsers = []string{"actors", "cluster", "cmd/doctor", "cmd/dev", "internal/kafkaprops", "internal/kafkajob",
-	"internal/recordbatch", "connectors/mirror",
+	"internal/recordbatch", "connectors/mirror", "connectors/iceberg/internal/takeover",
 	"connectors/internal/cdc", "connectors/mysqlcdc", workerTest}
 
 // homes are libraries that only the named packages import, so that they can be

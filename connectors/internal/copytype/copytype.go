@@ -64,6 +64,7 @@ func (t Type) Arg(i, absent int) int {
 	return absent
 }
 
+// Word returns the first word of the name.
 func (t Type) Word() string {
 	word, _, _ := strings.Cut(t.Name, " ")
 	return word

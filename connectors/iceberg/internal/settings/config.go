@@ -14,6 +14,7 @@ import (
 	"github.com/troupeio/troupe/connectors/iceberg/internal/meta"
 	"github.com/troupeio/troupe/connectors/internal/keydef"
 	"github.com/troupeio/troupe/connectors/internal/unavailable"
+	"github.com/troupeio/troupe/internal/tablecopy"
 )
 
 // maxName bounds the length of a table's name.
@@ -35,6 +36,8 @@ type Config struct {
 	RouteField, CDCField []string // paths
 
 	AutoCreate, Evolve, ForceOptional, IgnoreCase, ReplaceNull, Upsert bool
+	// Copy reports whether tables follow the definitions in their records. It replaces AutoCreate and Evolve.
+	Copy bool
 
 	Placeholder *unavailable.Matcher // nil unless Upsert is set
 	Interval    time.Duration
@@ -57,6 +60,9 @@ func Parse(config map[string]string) (*Config, error) {
 		AutoCreate: v.Bool(AutoCreate), Evolve: v.Bool(Evolve),
 		ForceOptional: v.Bool(forceOptional), IgnoreCase: v.Bool(ignoreCase),
 		Upsert: v.Bool(Upsert) || v.String(CDCField) != "", Interval: keydef.Millis(v.Long(Interval))}
+	if c.Copy = v.Bool(tablecopy.TargetSetting); c.Copy {
+		c.Upsert, c.AutoCreate, c.Evolve = true, true, false
+	}
 	c.ReplaceNull = v.Bool(ReplaceNull) && (v.Given(ReplaceNull) || !c.Upsert)
 	if raw, err := unavailable.Parse(v.String(placeholder)); err == nil && c.Upsert {
 		c.Placeholder = unavailable.NewMatcher(raw)
@@ -108,7 +114,7 @@ func (c *Config) TableOf(topic string) string {
 
 // MayWrite reports whether a table's name can come from TableFormat, if that is set. Some catalogs change the case.
 func (c *Config) MayWrite(name string) bool {
-	prefix, _, _ := strings.Cut(c.TableFormat, topicVariable)
+	prefix, _, _ := strings.Cut(c.TableFormat, "${")
 	return strings.HasPrefix(strings.ToLower(name), strings.ToLower(prefix))
 }
 
@@ -134,6 +140,9 @@ func checkRouting(v *configdef.Values) []*configdef.Error {
 	switch routed := v.String(RouteField) != ""; {
 	case listed == (formatted || dynamic), formatted && dynamic:
 		return keydef.ErrorOnEach("Set exactly one of "+Tables+", "+TableFormat+" and "+Dynamic, Tables)
+	case v.Bool(tablecopy.TargetSetting) != strings.Contains(v.String(TableFormat), "${source.table}"):
+		return keydef.ErrorOnEach(tablecopy.TargetSetting+" and ${source.table} in "+TableFormat+" need each other",
+			TableFormat)
 	case dynamic && !routed:
 		return keydef.ErrorOnEach(Dynamic+" needs "+RouteField, RouteField)
 	case formatted && routed:

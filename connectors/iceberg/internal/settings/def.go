@@ -11,6 +11,7 @@ import (
 	"github.com/troupeio/troupe/connectors/internal/s3/store"
 	"github.com/troupeio/troupe/connectors/internal/unavailable"
 	"github.com/troupeio/troupe/internal/httpclient"
+	"github.com/troupeio/troupe/internal/tablecopy"
 )
 
 // The names of settings.
@@ -139,7 +140,8 @@ func commitKeys() []configdef.Key {
 	}
 	return keydef.Group("Commits",
 		keydef.Key(Interval, configdef.Int, 300_000, high, configdef.AtLeast(1), "The time between a task's commits."),
-		keydef.Key(ControlTopic, text, "control-iceberg", low, nil, "The jar's control topic, read only at a takeover."),
+		keydef.Key(ControlTopic, text, "control-iceberg", low, nil,
+			"The jar's control topic, which tasks check for uncommitted files. Empty turns the check off."),
 		keydef.Key(ConnectGroup, text, nil, low, nil, "The jar's consumer group, used only at a takeover."),
 		unused(ControlGroupPrefix, text, "cg-control-"),
 		unused("iceberg.catalog", text, "iceberg"),
@@ -154,6 +156,9 @@ func ownKeys() []configdef.Key {
 	return keydef.Group("Troupe",
 		keydef.Key(TableFormat, text, nil, high, keydef.Text("a name such as lake.${topic}", CheckName),
 			"Write each topic to its own table. ${topic} is the topic after transforms, with _ for each dot."),
+		keydef.Key(tablecopy.TargetSetting, boolean, false, low, nil, "Create and migrate tables from the definitions "+
+			"of a source with troupe.table.definitions. It turns on upsert mode, and the table format takes "+
+			"${source.schema} and ${source.table} instead of ${topic}."),
 		keydef.Key(placeholder, text, unavailable.Default, low, unavailable.Validator(),
 			"The source's placeholder for an unchanged large value. In upsert mode a row with it is a bad record."))
 }

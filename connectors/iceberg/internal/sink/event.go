@@ -29,6 +29,7 @@ type event struct {
 	before data.Value // the former row, or null
 	// redundant reports whether the record is a tombstone after a delete event. It is skipped if it has no id.
 	redundant bool
+	original  *original // nil outside a database copy
 }
 
 func isRow(v data.Value) bool { return v.Kind() == data.KindStruct || v.Kind() == data.KindMap }

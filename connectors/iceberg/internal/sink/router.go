@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors/iceberg/internal/copied"
 	"github.com/troupeio/troupe/connectors/iceberg/internal/settings"
 	"github.com/troupeio/troupe/connectors/iceberg/internal/table"
 	"github.com/troupeio/troupe/internal/advice"
@@ -16,20 +17,24 @@ const maxRoutes = 10_000
 
 // router finds the tables of records.
 type router struct {
-	config  *settings.Config
-	shared  *table.Shared
-	losses  *finding.Stage
-	targets map[string]*target   // by name
-	routes  map[string][]*target // by topic or by the value of the route field
+	config    *settings.Config
+	shared    *table.Shared
+	losses    *finding.Stage
+	targets   map[string]*target   // by name
+	routes    map[string][]*target // by topic or by the value of the route field
+	originals map[copied.Source]*original
 }
 
 func newRouter(c *settings.Config, shared *table.Shared, losses *finding.Stage) router {
-	return router{c, shared, losses, make(map[string]*target), make(map[string][]*target)}
+	return router{c, shared, losses, make(map[string]*target), make(map[string][]*target),
+		make(map[copied.Source]*original)}
 }
 
 // route returns the tables of an event, and reports a loss if there is none.
 func (r *router) route(e *event) (targets []*target, err error) {
 	switch value := member(e.Value, r.config.RouteField); {
+	case r.config.Copy:
+		return r.routeCopy(e)
 	case len(r.config.RouteField) == 0:
 		return r.lookup(e.Topic)
 	case e.redundant:

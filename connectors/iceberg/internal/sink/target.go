@@ -44,6 +44,8 @@ type target struct {
 	keys    keys
 	fitting *data.SchemaCache[bool]                  // the schemas that need no evolution
 	dropped map[rows.DroppedField]connectors.Finding // a cache
+	// followed is the original for which the encoder was prepared, or nil.
+	followed *original
 
 	batch *table.Batch // nil without uncommitted rows
 	// The prepared event.
@@ -100,16 +102,22 @@ func (t *target) adopt(loaded *catalog.Table) (err error) {
 	if t.layout, err = t.writer.NewLayout(loaded); err != nil {
 		return err
 	}
+	t.bind(loaded.Schema(), loaded.MappedNames())
+	loaded.Snapshots = nil // only commits need them
+	return nil
+}
+
+// bind prepares the encoders. aliases are further names of columns, by id.
+func (t *target) bind(s *meta.Schema, aliases map[int][]string) {
 	var sources []int
 	for _, f := range t.layout.Partitioning.Fields {
 		sources = append(sources, f.Source)
 	}
-	o := t.options(loaded.MappedNames())
-	t.keys = keys{schema: loaded.Schema(), configured: t.IDColumns, options: o}
+	o := t.options(aliases)
+	t.keys = keys{schema: s, configured: t.IDColumns, options: o}
 	o.Tally, t.dropped = t.losses.Tally, make(map[rows.DroppedField]connectors.Finding)
-	t.encoder, t.fitting = rows.NewEncoder(loaded.Schema().Fields, o, sources...), data.NewSchemaCache[bool](100)
-	t.partition, loaded.Snapshots = make([]meta.Value, len(sources)), nil // only commits need the snapshots
-	return nil
+	t.encoder, t.fitting = rows.NewEncoder(s.Fields, o, sources...), data.NewSchemaCache[bool](100)
+	t.partition, t.followed = make([]meta.Value, len(sources)), nil
 }
 
 func enableCreation() advice.Cure {
@@ -141,7 +149,11 @@ func (t *target) create(ctx context.Context, e *event) error {
 		return advice.With(data.Errorf("it cannot be created with its partition-by: %v", err), advice.Configuration,
 			advice.Edit("Correct the partitioning, or create the table yourself.", settings.PartitionBy))
 	}
-	failed := t.writer.Catalog.Create(ctx, t.Name, &derived.Schema, spec, t.config.Create)
+	return t.loadCreated(ctx, t.writer.Catalog.Create(ctx, t.Name, &derived.Schema, spec, t.config.Create))
+}
+
+// loadCreated loads the table after a request to create it. failed is the error of that request, or nil.
+func (t *target) loadCreated(ctx context.Context, failed error) error {
 	if err := t.load(ctx); err != nil || t.table != nil { // another task may have created it
 		return err
 	}
@@ -177,14 +189,23 @@ func (t *target) evolve(ctx context.Context, e *event) error {
 		if err != nil || !derived.Changed {
 			return err
 		}
-		t.fresh = false
-		err = t.table.CommitSchema(ctx, derived.Schema, derived.LastColumnID)
-		if err != nil && !catalog.IsConflict(err) && !catalog.IsNotFound(err) {
-			return fmt.Errorf("changing its schema: %w", err)
-		}
-		if err := t.load(ctx); err != nil {
+		if err := t.commitSchema(ctx, derived.Schema, derived.LastColumnID); err != nil {
 			return err
 		}
 	}
+	return schemaConflicts()
+}
+
+// commitSchema replaces the schema unless that conflicts with another commit, and loads the table again.
+func (t *target) commitSchema(ctx context.Context, s meta.Schema, lastColumnID int) error {
+	t.fresh = false
+	err := t.table.CommitSchema(ctx, s, lastColumnID)
+	if err != nil && !catalog.IsConflict(err) && !catalog.IsNotFound(err) {
+		return fmt.Errorf("changing its schema: %w", err)
+	}
+	return t.load(ctx)
+}
+
+func schemaConflicts() error {
 	return connectors.Retriable(errors.New("changes of its schema keep conflicting with other commits"))
 }

@@ -34,6 +34,7 @@ type Task struct {
 	config    *settings.Config
 	common    commonconfig.Settings
 	replaying bool
+	tookOver  bool // the jar has left no uncommitted files
 	shared    *table.Shared
 	losses    *finding.Stage
 	metrics   metrics
@@ -123,6 +124,9 @@ func (t *Task) Put(ctx context.Context, records []data.Record) error {
 }
 
 func (t *Task) put(ctx context.Context, records []data.Record) error {
+	if err := t.checkTakeover(ctx); err != nil {
+		return err
+	}
 	if err := t.advance(ctx); err != nil {
 		return err
 	}
@@ -182,13 +186,22 @@ func (t *Task) prepare(ctx context.Context, target *target, p *partition, e *eve
 	if err := target.refresh(ctx); err != nil {
 		return false, err
 	}
-	if target.table == nil {
+	if target.table == nil && t.config.Copy {
+		if err := t.createCopy(ctx, target, e); err != nil {
+			return false, err
+		}
+	} else if target.table == nil {
 		if err := target.create(ctx, e); err != nil || target.table == nil {
 			return false, err
 		}
 	}
 	if !t.replaying {
 		if c, err := t.cursorOf(ctx, p, target, e.OriginalOffset); err != nil || e.OriginalOffset < c.next {
+			return false, err
+		}
+	}
+	if e.original != target.followed {
+		if err := t.follow(ctx, target, e.original); err != nil {
 			return false, err
 		}
 	}

@@ -25,7 +25,8 @@ func conversionOf(f Field, e *pq.SchemaElement) conversion {
 	scale, isDecimal := scaleOf(e)
 	switch t := f.Type; {
 	case isDecimal:
-		if t == Decimal && f.Scale == scale && (integer || physical == pq.ByteArray || physical == pq.FixedLenByteArray) {
+		if t == Decimal && f.Scale == scale &&
+			(integer || physical == pq.ByteArray || physical == pq.FixedLenByteArray) {
 			return decimalConversion(physical)
 		}
 	case t == Boolean && physical == pq.Boolean, t == Float && physical == pq.Float,

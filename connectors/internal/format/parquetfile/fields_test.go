@@ -159,7 +159,8 @@ func TestFieldsRewrittenByPyarrow(t *testing.T) {
 
 func TestProjection(t *testing.T) {
 	listOf := func(member Field) Field {
-		return Field{ID: 5, Type: List, Children: []Field{{ID: 6, Type: Struct, Optional: true, Children: []Field{member}}}}
+		return Field{ID: 5, Type: List,
+			Children: []Field{{ID: 6, Type: Struct, Optional: true, Children: []Field{member}}}}
 	}
 	file, _ := writeFields(t, []Field{
 		{ID: 1, Type: Int}, {ID: 2, Type: Float}, {ID: 3, Type: Decimal, Precision: 4, Scale: 1},
@@ -169,7 +170,7 @@ func TestProjection(t *testing.T) {
 		fields    []Field
 		want, err string
 	}{
-		"reordered and widened": {fields: []Field{{ID: 3, Type: Decimal, Precision: 30, Scale: 1}, {ID: 2, Type: Double},
+		"reordered, wider": {fields: []Field{{ID: 3, Type: Decimal, Precision: 30, Scale: 1}, {ID: 2, Type: Double},
 			{ID: 1, Type: Long, Optional: true}}, want: "\x02\xfe" + double(1.5) + "\x02\x01"},
 		"added":            {fields: []Field{{ID: 9, Optional: true}, {ID: 10, Default: []byte{1}}}, want: "\x00\x01"},
 		"replaced member":  {fields: []Field{listOf(Field{ID: 9, Default: []byte{1}})}, want: "\x04\x02\x01\x00\x00"},
@@ -180,7 +181,8 @@ func TestProjection(t *testing.T) {
 		"list as int":      {fields: []Field{{ID: 5, Type: Int}}, err: "the table's type"},
 	} {
 		rows, err := readFields(file, c.fields)
-		if strings.Join(rows, "") != c.want || (err == nil) != (c.err == "") || !strings.Contains(fmt.Sprint(err), c.err) {
+		if strings.Join(rows, "") != c.want || (err == nil) != (c.err == "") ||
+			!strings.Contains(fmt.Sprint(err), c.err) {
 			t.Errorf("%s: got %q, %v; want %q, %s", name, rows, err, c.want, c.err)
 		}
 	}
@@ -207,9 +209,11 @@ func TestMetrics(t *testing.T) {
 		rows  []string
 		want  string // nulls, NaNs, and the bounds after Truncated(2)
 	}{
-		"int":           {Field{Type: Int, Optional: true}, []string{"\x02\x01", "\x00", "\x02\x04"}, "1 0 ffffffff 02000000"},
-		"only null":     {Field{Type: String, Optional: true}, []string{"\x00"}, "1 0 none none"},
-		"NaN":           {Field{Type: Double}, slices.Repeat([]string{double(1), double(math.NaN())}, 50), "0 50 none none"},
+		"int": {Field{Type: Int, Optional: true}, []string{"\x02\x01", "\x00", "\x02\x04"},
+			"1 0 ffffffff 02000000"},
+		"only null": {Field{Type: String, Optional: true}, []string{"\x00"}, "1 0 none none"},
+		"NaN": {Field{Type: Double}, slices.Repeat([]string{double(1), double(math.NaN())}, 50),
+			"0 50 none none"},
 		"zero":          {Field{Type: Double}, []string{double(0)}, "0 0 0000000000000080 0000000000000000"},
 		"small decimal": {Field{Type: Decimal, Precision: 9}, decimals, "0 0 ff7f 0080"},
 		"large decimal": {Field{Type: Decimal, Precision: 38}, decimals, "0 0 ff7f 0080"},
