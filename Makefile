@@ -19,7 +19,7 @@ export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -tags=$(TAGS) -gcflags=al
 
 # The parts of `make proofs`, the shorter ones first.
 PROOFS := cross examples guides bench-quick golden-smt golden-debezium golden-converters databases keycloak packages seeds races bounds older-kafka partitions \
-  cdc-faults cdc-takeover cdc-large cdc-kills cdc-migrations verify s3-faults search-faults mirror-faults mongodb upgrade copy-applications storms kills pipeline brokers copies once-kills plugin-kills plugins chains iceberg fuzz chaos-cluster chaos
+  cdc-faults cdc-takeover cdc-large cdc-kills cdc-migrations verify s3-faults search-faults mirror-faults mongodb upgrade copy-applications storms kills pipeline brokers copies once-kills plugin-kills plugins chains iceberg iceberg-jar fuzz chaos-cluster chaos
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 
 .PHONY: build run kafka-jars dist dist-deb test test-integration test-race proofs list-proofs $(PROOFS) servers postgresql-18 elasticsearch \
@@ -62,7 +62,7 @@ list-proofs:
 	@echo $(PROOFS)
 
 # The targets that need servers install them first.
-test-integration seeds races bounds partitions storms kills copies once-kills plugin-kills plugins chains iceberg chaos \
+test-integration seeds races bounds partitions storms kills copies once-kills plugin-kills plugins chains iceberg iceberg-jar chaos \
   databases keycloak pictures pipeline brokers older-kafka cdc-faults cdc-takeover cdc-large cdc-kills cdc-migrations s3-faults search-faults upgrade: servers
 seeds cdc-faults: postgresql-18
 seeds bounds search-faults: elasticsearch
@@ -94,7 +94,7 @@ races:
 
 # The end-to-end tests in their long forms, with their bounds on wall time.
 bounds: build
-	$(PROOF) -skip '^Test(DatabaseCopiesLong|UnfriendlyServers|PluginKillsLong|ChainsBeside.*|Iceberg|Keycloak|Published.*)$$' $$($(GO) list ./cmd/e2e/... | grep -v -e /guides -e /proofs -e /packages -e /s3 -e /search -e /mirror -e /cdc)
+	$(PROOF) -skip '^Test(DatabaseCopiesLong|UnfriendlyServers|PluginKillsLong|ChainsBeside.*|Iceberg|Keycloak|Published.*)$$' $$($(GO) list ./cmd/e2e/... | grep -v -e /guides -e /proofs -e /packages -e /s3 -e /search -e /iceberg -e /mirror -e /cdc)
 
 # The network between real nodes is cut, delayed and made lossy. Needs root.
 partitions: build
@@ -227,8 +227,12 @@ keycloak: build
 copies: build
 	TROUPE_COPIES=$${ROWS:-1000000} $(PROOF) -v -run '^TestDatabaseCopiesLong$$' ./cmd/e2e/db
 
-# Iceberg's sink writes a table, each record once, while its JVM is killed.
+# The Iceberg sink under faults, copies to Iceberg, and takeovers. ONLY=Takeover selects tests.
 iceberg: build
+	TROUPE_ICEBERG_KILLS=$${KILLS:-10} $(PROOF) -v -run '$(ONLY)' ./connectors/iceberg/... ./cmd/e2e/iceberg
+
+# Iceberg's jar writes a table, each record once, while its JVM is killed.
+iceberg-jar: build
 	$(PROOF) -v -run '^TestIceberg$$' ./cmd/e2e/jvm
 
 # Published plugins of Kafka Connect: are they found, described and validated, and do they

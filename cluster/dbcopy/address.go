@@ -27,8 +27,9 @@ var libpqNames = map[string]string{"connect_timeout": "connectTimeout", "applica
 
 // These errors quote nothing, because any part of a malformed URL can be a part of its password.
 var (
-	errScheme = errors.New("must start with postgres://, mysql://, mariadb://, sqlite: or their jdbc: forms")
-	errForm   = errors.New("must have the form KIND://USER:PASSWORD@HOST:PORT/DATABASE?NAME=VALUE; " +
+	errScheme = errors.New("must start with postgres://, mysql://, mariadb://, sqlite:, their jdbc: forms, " +
+		"or iceberg+https://")
+	errForm = errors.New("must have the form KIND://USER:PASSWORD@HOST:PORT/DATABASE?NAME=VALUE; " +
 		"in a password, write / as %2F, ? as %3F and % as %25")
 )
 
@@ -36,7 +37,8 @@ var (
 type address struct {
 	kind           string
 	hosts          []string // each with its port
-	database       string   // for SQLite, the file with its parameters
+	database       string   // for SQLite, the file with its parameters; for Iceberg, the path of the catalog's URL
+	catalog        string   // the URL of an Iceberg catalog
 	user, password string
 	parameters     map[string]string
 }
@@ -51,6 +53,8 @@ func parseAddress(text string) (address, error) {
 	case "postgres", postgres:
 		a.kind, port = postgres, "5432"
 	case mysql, mariadb:
+	case iceberg + "+http", iceberg + "+https":
+		a.kind, a.catalog = iceberg, strings.TrimPrefix(a.kind, iceberg+"+")+"://"
 	case sqlite:
 		if a.database = rest; rest == "" || strings.Contains(rest, ":memory:") {
 			return a, errors.New("must name a file, as in sqlite:/var/lib/troupe/shop.db")
@@ -65,6 +69,10 @@ func parseAddress(text string) (address, error) {
 	rest, query, _ := strings.Cut(rest, "?")
 	hosts, database, _ := strings.Cut(rest, "/")
 	valid := database != "" && !strings.ContainsAny(database, "@/;&=")
+	if a.kind == iceberg {
+		a.catalog += strings.TrimRight(rest[strings.LastIndexByte(hosts, '@')+1:], "/")
+		valid = !strings.Contains(database, "@")
+	}
 	unescape := func(s string) string {
 		plain, err := url.PathUnescape(s)
 		valid = valid && err == nil

@@ -1,4 +1,4 @@
-// Package dbcopy plans the copy of a database: a change data capture and a JDBC sink that keep the target's tables
+// Package dbcopy plans the copy of a database: a change data capture and a sink that keep the target's tables
 // equal to the source's. It stores nothing but the two connectors. A pair is a copy if NAME-sink has troupe.copy.tables
 // and subscribes to the topic prefix of NAME-source.
 package dbcopy

@@ -40,7 +40,7 @@ func FuzzAddress(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		a, err := parseAddress(text)
-		if a.parameters = nil; err != nil || a.kind == sqlite {
+		if a.parameters = nil; err != nil || a.kind == sqlite || a.kind == iceberg {
 			return
 		}
 		if b, err := parseAddress(a.jdbcURL()); err != nil || b.place() != a.place() {

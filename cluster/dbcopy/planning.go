@@ -117,6 +117,8 @@ func (p *planning) parse() (err error) {
 	switch {
 	case p.from.kind == sqlite:
 		return invalid("The source must be PostgreSQL, MySQL or MariaDB: SQLite has no log of changes")
+	case p.from.kind == iceberg:
+		return invalid("The source must be PostgreSQL, MySQL or MariaDB: an Iceberg catalog can only be the target")
 	case p.from.place() == p.to.place():
 		return invalid("The source and the target are the same database")
 	}
@@ -153,6 +155,9 @@ func (p *planning) configure() error {
 		return conflict("The connector " + sinkName + " exists and is not part of a copy")
 	default:
 		p.source, p.sink = sourceSettings(p.from.kind), sinkSettings()
+		if p.to.kind == iceberg {
+			p.setIceberg()
+		}
 		p.source["name"], p.sink["name"] = sourceName, sinkName
 		p.setIdentity("", p.request.Name) // provisional, so that the configurations are valid
 		p.setClients()
@@ -169,6 +174,9 @@ func (p *planning) samePlaces(source, sink config) bool {
 		if source[name] != value {
 			return false
 		}
+	}
+	if p.to.kind == iceberg {
+		return p.sameCatalog(sink)
 	}
 	to, err := parseAddress(sink["connection.url"])
 	return err == nil && to.place() == p.to.place()

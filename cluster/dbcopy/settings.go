@@ -143,6 +143,10 @@ func (p *planning) setConnections() {
 	for name, value := range p.from.parameters {
 		p.source["driver."+name] = value
 	}
+	if p.to.kind == iceberg {
+		p.setCatalog()
+		return
+	}
 	if !p.exists || len(p.to.parameters) > 0 {
 		p.sink["connection.url"] = p.to.jdbcURL()
 	}

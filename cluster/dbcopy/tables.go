@@ -116,23 +116,32 @@ func (p *planning) namedTables(all []table) map[string]bool {
 	return named
 }
 
+// nameFormat returns the sink's setting for the names of its tables, and the start of each name.
+func (p *planning) nameFormat() (setting, prefix string) {
+	if p.to.kind == iceberg {
+		return icebergFormat, p.namespace() + "."
+	}
+	return formatSetting, ""
+}
+
 // chooseNames decides how tables are named in the target. Only PostgreSQL has schemas within a database.
 func (p *planning) chooseNames(everything bool) {
 	schemas, names := map[string]bool{}, map[string]bool{}
 	for _, t := range p.tables {
 		schemas[exactly(t.Schema)], names[t.Name] = true, true
 	}
+	setting, prefix := p.nameFormat()
 	switch {
-	case p.sink[formatSetting] != "":
+	case p.sink[setting] != "":
 	case p.from.kind == postgres && p.to.kind == postgres:
-		p.sink[formatSetting] = sameSchema
+		p.sink[setting] = sameSchema
 	case len(names) < len(p.tables) || everything && len(schemas) > 1:
-		p.sink[formatSetting] = joinedNames
+		p.sink[setting] = prefix + joinedNames
 		p.note("The target has no schemas, so its tables are named SCHEMA_TABLE.")
 	default:
-		p.sink[formatSetting] = plainName
+		p.sink[setting] = prefix + plainName
 	}
-	if everything && p.from.kind == postgres && !strings.Contains(p.sink[formatSetting], "${source.schema}") {
+	if everything && p.from.kind == postgres && !strings.Contains(p.sink[setting], "${source.schema}") {
 		if p.source[schemasSetting] == "" && p.source["schema.exclude.list"] == "" {
 			setPatterns(p.source, schemasSetting, slices.Sorted(maps.Keys(schemas)))
 		}
@@ -190,6 +199,9 @@ func (p *planning) checkTarget(ctx context.Context) error {
 	for _, t := range p.tables {
 		p.plan.Tables = append(p.plan.Tables, cluster.CopyTable{Name: nameOf(t), Estimate: max(t.Rows, 0)})
 	}
+	if setting, prefix := p.nameFormat(); p.sink[setting] == "" && prefix != "" { // the source's tables are unknown
+		p.sink[setting] = prefix + plainName
+	}
 	target, resolved, err := plugins.BuiltIn[tablecopy.Target](ctx, p.Plugins, p.sink)
 	if err != nil {
 		return err
@@ -217,8 +229,9 @@ func (p *planning) checkTarget(ctx context.Context) error {
 		}
 		return found.Tables[i].Name
 	}) {
+		setting, _ := p.nameFormat()
 		p.problem(cluster.CopyTarget, "The tables %s would have the same name. Put one of them into a copy with "+
-			"another %s.", pair, formatSetting)
+			"another %s.", pair, setting)
 	}
 	return nil
 }

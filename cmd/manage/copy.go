@@ -55,6 +55,9 @@ func (o *copyOptions) run(ctx context.Context, c *call) (err error) {
 		return wrong("--verify excludes --dry-run and --no-wait")
 	}
 	r.Source, r.Target, r.Tables = c.args[0], c.args[1], c.args[2:]
+	if o.verify && strings.HasPrefix(strings.ToLower(r.Target), "iceberg+") {
+		return wrong("--verify cannot read Iceberg tables; compare them with a query engine")
+	}
 	if r.SourceSettings, err = settingsOfFlag("--source-set", o.sourceSet); err != nil {
 		return err
 	}

@@ -31,6 +31,7 @@ function useCopies() {
 
 /** @param {Connector} connector */
 function databaseOf({ type, config }) {
+  if (config["iceberg.catalog.uri"]) return config["iceberg.catalog.uri"];
   if (type === "sink")
     return config["connection.url"]?.replace(/^jdbc:\w+:(\/\/)?|[?;].*/g, "").replace(/.*@/, "");
   const name = config["database.dbname"] ?? config["database.include.list"]?.replace(/^\(\?-i\)|\\/g, "");
