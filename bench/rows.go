@@ -147,7 +147,7 @@ var rows = append([]row{
 	{key: "classes", title: "each transform, predicate and converter by itself, one thread", brokerless: true,
 		metrics: classMetrics(), table: classTable, run: runClasses, timeout: classesTimeout, note: classesNote},
 }, slices.Concat(jdbcRows(), cdcRows(), copyRows(), []row{verifyRow()}, mirrorRows(), mongoRows(),
-	sinkRows(), debeziumRows())...)
+	sinkRows(), icebergRows(), debeziumRows())...)
 
 // nearBare is as good as the bare client but for what a worker does besides.
 const nearBare = 0.8

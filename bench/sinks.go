@@ -41,12 +41,13 @@ type sinkJob struct {
 }
 
 var (
-	s3Jobs = []*sinkJob{
+	parquetJob = s3Job("parquet", "Parquet", "parquet.ParquetFormat", "none")
+	s3Jobs     = []*sinkJob{
 		s3Job("json", "JSON", "json.JsonFormat", "none"),
 		s3Job("gzip", "JSON with gzip", "json.JsonFormat", "gzip"),
 		s3Job("avro", "Avro", "avro.AvroFormat", "none"),
 		backupJob(),
-		s3Job("parquet", "Parquet", "parquet.ParquetFormat", "none"),
+		parquetJob,
 	}
 	httpJobs = []*sinkJob{
 		{key: "search", title: "Elasticsearch, bulks", fewer: fewerRows, jars: searchConnector, serve: serveHTTP,
@@ -103,7 +104,7 @@ func sinkRows() (all []row) {
 	}
 	return append(all,
 		memoryRow("s3-memory", "1,000 partitions, each with an open object", 150, manyOpenObjects,
-			s3Jobs[1], s3Jobs[4]),
+			s3Jobs[1], parquetJob),
 		memoryRow("http-memory", "a backlog, with an outage of 10 s", 50, throughOutage, httpJobs...))
 }
 
@@ -120,20 +121,24 @@ func (j *sinkJob) inWorker() runner {
 		if err := e.namedPlugin(arm, j.jars); err != nil {
 			return nil, err
 		}
-		n := j.records(e)
-		topic, err := e.orderTopic(ctx, n, 1)
-		if err != nil {
-			return nil, err
-		}
-		d := j.serve()
-		defer d.close()
-		u, err := e.runConnector(ctx, arm, merge(config, j.config(d.url(), n), map[string]string{"topics": topic}),
-			e.awaitDestination(d, n, objectsOfRun))
-		if err != nil {
-			return nil, err
-		}
-		return u.metrics(n), checkDestination(d, n)
+		return j.measure(ctx, e, arm, config)
 	})
+}
+
+func (j *sinkJob) measure(ctx context.Context, e *env, arm string, config map[string]string) (metrics, error) {
+	n := j.records(e)
+	topic, err := e.orderTopic(ctx, n, 1)
+	if err != nil {
+		return nil, err
+	}
+	d := j.serve()
+	defer d.close()
+	u, err := e.runConnector(ctx, arm, merge(config, j.config(d.url(), n), map[string]string{"topics": topic}),
+		e.awaitDestination(d, n, objectsOfRun))
+	if err != nil {
+		return nil, err
+	}
+	return u.metrics(n), checkDestination(d, n)
 }
 
 // orderTopic returns a topic with n orders as Avro, spread evenly over its partitions.

@@ -34,6 +34,7 @@ var subjects = []subject{
 	{title: "Memory with large tables", rows: []string{"postgres-memory", "mariadb-memory"}},
 	{title: "Change data capture", rows: []string{"cdc-postgres", "cdc-postgres-large", "cdc-mysql", "cdc-mysql-large",
 		"cdc-mariadb", "cdc-mariadb-large"}},
+	{title: "Iceberg", rows: []string{"iceberg", "iceberg-memory", "iceberg-upsert"}},
 	{title: "MongoDB", rows: []string{"mongodb-source", "mongodb-debezium", "mongodb-sink"}},
 	{title: "Copying a database", rows: []string{"copy-avro", "copy-json", "copy-large", "copy-tables", "copy-verify"}},
 	{title: "MirrorMaker", rows: []string{"mirror-batches", "mirror-records", "mirror-tiny", "mirror-discovery"}},

@@ -85,14 +85,34 @@ func (c *Catalog) tableURL(table string) string {
 // Create creates a table and its namespace. The definition is the REST API's request, without the name.
 func (c *Catalog) Create(t testing.TB, table, definition string) {
 	t.Helper()
+	daemon.Check(t, c.create(t.Context(), table, definition))
+}
+
+func (c *Catalog) create(ctx context.Context, table, definition string) error {
 	levels, namespace, name := c.locate(table)
 	// The request fails if the namespace exists.
-	created := call(t.Context(), http.MethodPost, c.URL+"/v1/namespaces", map[string]any{"namespace": levels}, nil)
+	created := call(ctx, http.MethodPost, c.URL+"/v1/namespaces", map[string]any{"namespace": levels}, nil)
 	request := map[string]any{"name": name}
-	daemon.Check(t, json.Unmarshal([]byte(definition), &request))
-	if err := call(t.Context(), http.MethodPost, namespace+"/tables", request, nil); err != nil {
-		t.Fatal(errors.Join(err, created))
+	if err := json.Unmarshal([]byte(definition), &request); err != nil {
+		return err
 	}
+	if err := call(ctx, http.MethodPost, namespace+"/tables", request, nil); err != nil {
+		return errors.Join(err, created)
+	}
+	return nil
+}
+
+// Warm creates a table and commits to it, so that a benchmark does not measure the JVM's loading of classes.
+func (c *Catalog) Warm(ctx context.Context) error {
+	const table = "warm.up"
+	err := c.create(ctx, table,
+		`{"schema":{"type":"struct","fields":[{"id":1,"name":"a","type":"int","required":true}]}}`)
+	for i := 0; i < 20 && err == nil; i++ {
+		if err = call(ctx, http.MethodPost, c.URL, command{"touch", table, []string{"main"}}, nil); err == nil {
+			_, err = c.Load(ctx, table)
+		}
+	}
+	return err
 }
 
 // Drop removes a table from the catalog.

@@ -23,7 +23,7 @@ import (
 var pythonSource string
 
 // Row is a row by column name. Numbers are json.Number, as are dates in days, and times and timestamps in their
-// column's unit. Decimals, UUIDs, "NaN" and "Infinity" are strings, bytes are hexadecimal, and a map is a list of pairs.
+// column's unit. Decimals, UUIDs, "NaN" and "Infinity" are strings, bytes are hex, and a map is a list of pairs.
 type Row = map[string]any
 
 // Option changes how [Catalog.Rows] reads.
