@@ -177,6 +177,12 @@ e float, f bit, g bit(9), h date, i time, j datetime(6), k timestamp, l year, m 
 	r.execute(fmt.Sprintf(insert, 3), "DELETE FROM t WHERE id = 2")
 	rows := func(last string) []row { return parseRows(t, fmt.Sprintf("["+want+","+want+"]", 1, last, 3, last)) }
 	r.awaitRows("lake.t", rows("o"))
+	r.execute("ALTER TABLE t ADD extra int DEFAULT 7")
+	extended := rows("o")
+	extended[0]["extra"], extended[1]["extra"] = 7, 7
+	r.awaitRows("lake.t", extended)
+	r.execute("ALTER TABLE t DROP extra") // restores the first schema
+	r.awaitRows("lake.t", rows("o"))
 	r.execute("ALTER TABLE t RENAME COLUMN o TO p")
 	r.awaitRows("lake.t", rows("p"))
 	r.hasNoLoss()

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/troupeio/troupe/connectors"
@@ -96,12 +98,17 @@ func (t *Table) commit(ctx context.Context, requirements []object, updates ...an
 
 // CommitSchema replaces the current schema, unless it has changed since t was loaded.
 func (t *Table) CommitSchema(ctx context.Context, s meta.Schema, lastColumnID int) error {
+	unchanged := []object{
+		{"type": "assert-current-schema-id", "current-schema-id": t.SchemaID},
+		{"type": "assert-last-assigned-field-id", "last-assigned-field-id": t.LastColumnID}}
 	for _, old := range t.Schemas {
+		// Dropping a column can restore an earlier schema, which the catalog does not add again.
+		if reflect.DeepEqual(old.Fields, s.Fields) && slices.Equal(old.Identifiers, s.Identifiers) {
+			return t.commit(ctx, unchanged, object{"action": "set-current-schema", "schema-id": old.ID})
+		}
 		s.ID = max(s.ID, old.ID+1)
 	}
-	return t.commit(ctx, []object{
-		{"type": "assert-current-schema-id", "current-schema-id": t.SchemaID},
-		{"type": "assert-last-assigned-field-id", "last-assigned-field-id": t.LastColumnID}},
+	return t.commit(ctx, unchanged,
 		object{"action": "add-schema", "schema": s, "last-column-id": lastColumnID},
 		object{"action": "set-current-schema", "schema-id": -1})
 }
