@@ -46,11 +46,15 @@ var excerpts = []excerpt{
 		{"Snapshot of a million rows, Avro, s", "copy-avro", "snapshot"},
 		{"Relative to a PostgreSQL subscription's time", "copy-avro", "snapshotratio"},
 		{"Backlog of updates, relative to the subscription's time", "copy-avro", "backlogratio"},
+		{"Peak MB", "copy-avro", "peak"},
 		{"Snapshot with JSON, s", "copy-json", "snapshot"},
+		{"Relative to the subscription's time", "copy-json", "snapshotratio"},
 		{"Ten million rows, peak MB", "copy-large", "peak"},
 		{"2,000 small tables, s", "copy-tables", "snapshot"},
+		{"Peak MB", "copy-tables", "peak"},
 		{"Verifying ten million rows, s", "copy-verify", "verify"},
-	}, ""},
+	}, "A table of seven columns is copied between two PostgreSQL servers, which share the cores with the broker and " +
+		"the worker. The backlog has 500,000 updates. Kafka Connect runs Debezium 3.4.0's source and JDBC sink."},
 	{"Change data capture", []string{"Thousand changes/s", "CPU s/million", "Peak MB", "Median latency, ms"},
 		[]excerptLine{
 			{"PostgreSQL", "cdc-postgres", captureMetrics},
@@ -76,7 +80,14 @@ var excerpts = []excerpt{
 		{"Batches of 500 records", "mirror-batches", flowMetrics},
 		{"The same, decoded and compressed again", "mirror-records", flowMetrics},
 		{"Batches of 5 records", "mirror-tiny", flowMetrics},
-	}, ""},
+	}, mirrorNote},
+	{"Iceberg", resultColumn, []excerptLine{
+		{"Appends, thousand records/s", "iceberg", "rate"},
+		{"CPU s/million", "iceberg", "cpu"},
+		{"Peak MB", "iceberg", "peak"},
+		{"1,000 open partitions, MB above the idle worker", "iceberg-memory", "growth"},
+		{"100,000 changes into ten million rows, s", "iceberg-upsert", "took"},
+	}, "The records and the mock are the same as for S3, with Iceberg's own REST catalog and two commits a second."},
 	{"S3, search and HTTP sinks", flowColumns, []excerptLine{
 		{"S3, JSON", "s3-json", flowMetrics},
 		{"S3, JSON with gzip", "s3-gzip", flowMetrics},

@@ -307,7 +307,7 @@ A connector's metrics disappear when its task leaves this node.
 All also have the labels ` + "`connector` and `task`" + ` if a connector or task registered them. Any character other than a letter, digit or ` + "`_`" + ` in a name becomes ` + "`_`" + `.
 
 Troupe's own change data capture connectors export the same ` + "`debezium_metrics_*`" + ` names and labels. The [S3](object-stores.md#metrics), [search](search.md#metrics) and
-[HTTP](http.md#metrics) connectors list their metrics on their own pages, as does [MirrorMaker](mirror.md#metrics).
+[HTTP](http.md#metrics) connectors list their metrics on their own pages, as do [MirrorMaker](mirror.md#metrics) and [Iceberg](iceberg.md#metrics).
 Any Go task can [register metrics](writing-a-connector.md#metrics).
 
 These are the names that the JMX exporter gives with the rules that Debezium publishes with its Grafana dashboards, and with no rules for other beans. Some dashboards expect them in lower
