@@ -13,7 +13,8 @@ import org.apache.iceberg.*;
 import org.apache.iceberg.catalog.TableIdentifier;
 import org.apache.iceberg.data.*;
 import org.apache.iceberg.data.Record;
-import org.apache.iceberg.data.parquet.GenericParquetWriter;
+import org.apache.iceberg.data.parquet.*;
+import org.apache.iceberg.deletes.*;
 import org.apache.iceberg.exceptions.*;
 import org.apache.iceberg.expressions.*;
 import org.apache.iceberg.io.*;
@@ -107,6 +108,8 @@ public class Catalogs extends HttpServlet {
             case "rename" -> table.updateSchema().renameColumn(first, second).commit();
             case "drop" -> table.updateSchema().deleteColumn(first).commit();
             case "touch" -> table.newAppend().toBranch(first).commit();
+            case "set" -> table.updateProperties().set(first, second).commit();
+            case "delete" -> delete(table, first.equals("equality"), List.of(JSON.readValue(second, Long[].class)));
             default -> throw new IllegalArgumentException("unknown command " + command);
         }
         return null;
@@ -217,5 +220,48 @@ public class Catalogs extends HttpServlet {
         }
         return DataFiles.builder(table.spec()).withPath(path).withPartition(partition).withMetrics(file.metrics())
             .withFileSizeInBytes(file.length()).build();
+    }
+
+    /** Deletes rows by the column "id", with one delete file for each partition. */
+    static void delete(Table table, boolean equality, List<Long> ids) throws IOException {
+        StructLikeMap<Set<String>> partitions = StructLikeMap.create(table.spec().partitionType());
+        for (var task : all(table.newScan().planFiles())) {
+            partitions.computeIfAbsent(task.partition(), k -> new TreeSet<>()).add(task.file().location());
+        }
+        RowDelta delta = table.newRowDelta();
+        for (var partition : partitions.entrySet()) {
+            String path = table.location() + "/data/java-" + UUID.randomUUID() + ".parquet";
+            var file = Parquet.writeDeletes(table.io().newOutputFile(path)).withSpec(table.spec())
+                .withPartition(partition.getKey());
+            delta.addDeletes(equality ? equalities(table, file, ids)
+                : positions(table, file, ids, partition.getValue()));
+        }
+        delta.commit();
+    }
+
+    static DeleteFile equalities(Table table, Parquet.DeleteWriteBuilder file, List<Long> ids) throws IOException {
+        Schema key = table.schema().select("id");
+        EqualityDeleteWriter<Record> writer = file.rowSchema(key).equalityFieldIds(key.findField("id").fieldId())
+            .createWriterFunc(type -> GenericParquetWriter.create(key, type)).buildEqualityWriter();
+        try (writer) {
+            ids.forEach(id -> writer.write(GenericRecord.create(key).copy("id", id)));
+        }
+        return writer.toDeleteFile();
+    }
+
+    static DeleteFile positions(Table table, Parquet.DeleteWriteBuilder file, List<Long> ids, Set<String> paths)
+            throws IOException {
+        Schema key = table.schema().select("id");
+        PositionDeleteWriter<Record> writer = file.buildPositionWriter();
+        try (writer) {
+            for (String path : paths) {
+                List<Record> rows = all(Parquet.read(table.io().newInputFile(path)).project(key)
+                    .createReaderFunc(type -> GenericParquetReaders.buildReader(key, type)).build());
+                for (int i = 0; i < rows.size(); i++) {
+                    if (ids.contains(rows.get(i).get(0))) writer.write(PositionDelete.<Record>create().set(path, i));
+                }
+            }
+        }
+        return writer.toDeleteFile();
     }
 }

@@ -246,3 +246,18 @@ func (c *Catalog) DropColumn(t testing.TB, table, name string) {
 	t.Helper()
 	c.java(t, nil, "drop", table, name)
 }
+
+// SetProperty sets a table property, such as format-version.
+func (c *Catalog) SetProperty(t testing.TB, table, name, value string) {
+	t.Helper()
+	c.java(t, nil, "set", table, name, value)
+}
+
+// Delete removes rows by the long column "id". It writes one delete file for each partition, whose kind is "equality"
+// or "position".
+func (c *Catalog) Delete(t testing.TB, table, kind string, ids ...int) {
+	t.Helper()
+	list, err := json.Marshal(ids)
+	daemon.Check(t, err)
+	c.java(t, nil, "delete", table, kind, string(list))
+}
