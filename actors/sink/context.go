@@ -26,7 +26,10 @@ type sinkContext struct {
 	r *putLoop
 }
 
-var _ contract.WorkerSinkTask = sinkContext{}
+var (
+	_ contract.WorkerSinkTask = sinkContext{}
+	_ contract.LogKeeper      = sinkContext{}
+)
 
 func (r *putLoop) pluginContext() sinkContext { return sinkContext{r.run.Plugin().Context(), r} }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/troupeio/troupe/connectors/connectortest"
 	"github.com/troupeio/troupe/connectors/iceberg"
 	"github.com/troupeio/troupe/internal/contract"
+	"github.com/troupeio/troupe/internal/finding"
 	"github.com/troupeio/troupe/internal/retry"
 	"github.com/troupeio/troupe/internal/testrig/icebergtest"
 	"github.com/troupeio/troupe/internal/testrig/tier"
@@ -163,6 +164,7 @@ func (l *lake) wantColumns(want string) {
 // driver calls a task as the worker does. The task starts at offset 0, like one whose group has committed nothing.
 type driver struct {
 	contract.SinkTask
+	contract.LogKeeper
 	lake    *lake
 	context *connectortest.Context
 	task    connectors.SinkTask
@@ -179,7 +181,7 @@ func (l *lake) start(prepare ...func(*driver)) *driver {
 	tc.SpillPath = l.t.TempDir()
 	tc.SetTopic(partition(0).Topic, l.topicID, int32(len(l.log)))
 	d := &driver{SinkTask: tc.Sink().(contract.SinkTask), lake: l, context: tc,
-		task: iceberg.Plugins()[0].NewSinkTask(), next: offsets{}}
+		task: iceberg.Plugins()[0].NewSinkTask(), next: offsets{}, LogKeeper: (*finding.Recorder)(nil)}
 	for p := range l.log {
 		d.next[partition(p)] = 0
 	}

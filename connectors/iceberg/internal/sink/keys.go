@@ -106,6 +106,9 @@ func (k *keys) encode(e *event) (bool, error) {
 	}
 	k.moved = e.op == update && !k.inKey && isRow(e.before) && k.read(&k.former, e.before, false) == nil &&
 		!bytes.Equal(k.former.Row, k.current.Row)
+	if k.moved {
+		return true, k.checkFormer(e)
+	}
 	return true, nil
 }
 
@@ -114,7 +117,7 @@ func (k *keys) encodeDelete(e *event) (bool, error) {
 	case k.inKey:
 		return true, k.read(&k.current, e.Key, true)
 	case isRow(e.before):
-		return true, k.read(&k.current, e.before, false)
+		return true, cmp.Or(k.checkFormer(e), k.read(&k.current, e.before, false))
 	case len(k.columns) == 1 && !isRow(e.Key) && !e.Key.IsNull():
 		row := data.NewMap([]data.MapEntry{{Key: data.OfString(k.columns[0].Name), Value: e.Key}})
 		if err := k.read(&k.current, data.OfMap(row), false); err == nil || !e.redundant {

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"fmt"
 	"math"
 
 	"github.com/troupeio/troupe/codec/data"
@@ -9,6 +10,7 @@ import (
 	"github.com/troupeio/troupe/connectors/iceberg/internal/table"
 	"github.com/troupeio/troupe/internal/advice"
 	"github.com/troupeio/troupe/internal/contract"
+	"github.com/troupeio/troupe/internal/finding"
 )
 
 // none stands for no offset. It is above all offsets.
@@ -20,6 +22,8 @@ type partition struct {
 	count int32 // of the topic's partitions
 	// next follows the last record that was handled, so that a repeated Put skips it.
 	next int64
+	// truncation is the result of [Task.lastTruncation] at the first record.
+	truncation int64
 	// The first offsets in the batches that fill and in the commit in progress, and the offset of a pending rewind.
 	filling, flying, rewound int64
 	// afterDelete reports whether the last record was a delete event, or is unknown.
@@ -51,7 +55,7 @@ func (t *Task) partitionOf(ctx context.Context, r *data.Record) (*partition, err
 	}
 	p := &partition{Source: table.Source{Topic: tp.Topic, TopicID: topic.ID, Partition: tp.Partition},
 		count: topic.Partitions, filling: none, flying: none, rewound: none, afterDelete: true,
-		cursors: make(map[*target]*cursor)}
+		cursors: make(map[*target]*cursor), truncation: t.lastTruncation(tp, none)}
 	t.partitions[tp] = p
 	return p, nil
 }
@@ -71,16 +75,11 @@ func (t *Task) cursorOf(ctx context.Context, p *partition, target *target, offse
 	if c := p.cursors[target]; c != nil {
 		return c, nil
 	}
-	c := &cursor{next: target.offsets.Next(p.Source)}
+	stored := target.offsets.Of(p.Source)
+	c := &cursor{next: stored.Next}
 	if offset < c.next {
-		ends, err := connectors.EndOffsets(ctx, t.tc, []connectors.TopicPartition{p.id()})
-		if err != nil {
+		if err := t.checkSkip(ctx, p, stored); err != nil {
 			return nil, err
-		}
-		if end, ok := ends[p.id()]; ok && end < c.next {
-			return nil, advice.With(connectors.ConfigError("it has %s up to offset %d, but the partition ends at %d, "+
-				"so new records would be skipped", p.id(), c.next, end), advice.LostPosition,
-				advice.Outside("Stop the connector, set its offset to the first record that the table lacks, and resume."))
 		}
 		t.tc.Log().Info("Skipping records that the table has already", "table", target.Name,
 			"partition", p.id().String(), "from", offset, "before", c.next)
@@ -89,11 +88,49 @@ func (t *Task) cursorOf(ctx context.Context, p *partition, target *target, offse
 	return c, nil
 }
 
+// lastTruncation returns the time in milliseconds at which the worker last found a partition truncated below an
+// offset, or 0.
+func (t *Task) lastTruncation(tp connectors.TopicPartition, below int64) int64 {
+	for _, f := range connectors.Losses(t.tc) {
+		if f.Code == finding.LogTruncated && f.Subject == tp.String() && (f.Offsets == nil || f.Offsets.First < below) {
+			return f.Last.UnixMilli()
+		}
+	}
+	return 0
+}
+
+// checkRepeat fails if a record below p.next may be a new one, instead of a part of a repeated Put.
+func (t *Task) checkRepeat(p *partition, offset int64) error {
+	if t.lastTruncation(p.id(), p.next) <= p.truncation {
+		return nil
+	}
+	p.rewound = min(p.rewound, offset) // so that the last commit of the group does not pass the record
+	return reusedOffsets(p, p.next, "was truncated")
+}
+
+// checkSkip fails if the records below a table's position may differ from those that the table has.
+func (t *Task) checkSkip(ctx context.Context, p *partition, stored table.Position) error {
+	if t.lastTruncation(p.id(), stored.Next) > stored.Truncation {
+		return reusedOffsets(p, stored.Next, "was truncated")
+	}
+	ends, err := connectors.EndOffsets(ctx, t.tc, []connectors.TopicPartition{p.id()})
+	if end, ok := ends[p.id()]; ok && end < stored.Next {
+		return reusedOffsets(p, stored.Next, fmt.Sprint("ends at ", end))
+	}
+	return err
+}
+
+func reusedOffsets(p *partition, next int64, state string) error {
+	return advice.With(connectors.ConfigError("the sink has read %s up to offset %d, but the partition %s, so new "+
+		"records would be skipped", p.id(), next, state), advice.LostPosition,
+		advice.Outside("Stop the connector, set its offset to the first record that the table lacks, and resume."))
+}
+
 // cover extends the offsets of a table's batch to a record.
 func (p *partition) cover(target *target, r *data.Record) {
 	c := p.cursors[target]
 	if c.pending == nil {
-		c.pending = &table.Range{From: c.next, First: r.OriginalOffset, Partitions: p.count}
+		c.pending = &table.Range{From: c.next, First: r.OriginalOffset, Partitions: p.count, Truncation: p.truncation}
 		target.batch.Ranges[p.Source] = c.pending
 	}
 	c.next = r.OriginalOffset + 1

@@ -1,10 +1,13 @@
 package sink
 
 import (
+	"context"
+	"fmt"
 	"maps"
 	"strings"
 
 	"github.com/troupeio/troupe/codec/data"
+	"github.com/troupeio/troupe/connectors"
 	"github.com/troupeio/troupe/connectors/iceberg/internal/copied"
 	"github.com/troupeio/troupe/connectors/iceberg/internal/settings"
 	"github.com/troupeio/troupe/connectors/iceberg/internal/table"
@@ -23,11 +26,37 @@ type router struct {
 	targets   map[string]*target   // by name
 	routes    map[string][]*target // by topic or by the value of the route field
 	originals map[copied.Source]*original
+	unchecked map[string]bool // the tables for checkDropped
 }
 
 func newRouter(c *settings.Config, shared *table.Shared, losses *finding.Stage) router {
 	return router{c, shared, losses, make(map[string]*target), make(map[string][]*target),
-		make(map[copied.Source]*original)}
+		make(map[copied.Source]*original), make(map[string]bool)}
+}
+
+// expect notes the tables of opened partitions, as far as they are known without a record.
+func (r *router) expect(parts []connectors.TopicPartition) {
+	for _, name := range r.config.Tables {
+		r.unchecked[name] = true
+	}
+	if r.config.TableFormat != "" {
+		for _, tp := range parts {
+			r.unchecked[r.config.TableOf(tp.Topic)] = true
+		}
+	}
+}
+
+// checkDropped loads the expected tables that an earlier run has written, so that an idle one is found dropped too.
+func (r *router) checkDropped(ctx context.Context) error {
+	for name := range r.unchecked {
+		if t := r.target(name); t.formerUUID() != "" {
+			if _, err := t.fetch(ctx); err != nil {
+				return fmt.Errorf("the table %s: %w", name, err)
+			}
+		}
+		delete(r.unchecked, name)
+	}
+	return nil
 }
 
 // route returns the tables of an event, and reports a loss if there is none.

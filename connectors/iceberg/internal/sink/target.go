@@ -46,6 +46,8 @@ type target struct {
 	dropped map[rows.DroppedField]connectors.Finding // a cache
 	// followed is the original for which the encoder was prepared, or nil.
 	followed *original
+	// blindTopic is a topic whose last update lacked the former values of id columns, or "".
+	blindTopic string
 
 	batch *table.Batch // nil without uncommitted rows
 	// The prepared event.
@@ -61,18 +63,42 @@ func (t *target) refresh(ctx context.Context) error {
 	return t.load(ctx)
 }
 
-func (t *target) load(ctx context.Context) error {
-	t.fresh = false
+func (t *target) waitsForTable() bool { return !t.config.AutoCreate && !t.config.Dynamic }
+
+// formerUUID returns the UUID of the table that another task or run has written, until this task has loaded a table.
+// A database copy reports its missing tables in [Task.createCopy].
+func (t *target) formerUUID() string {
+	if t.table != nil || t.config.Copy {
+		return ""
+	}
+	return t.writer.KnownUUID()
+}
+
+// fetch returns the table, or nil if it does not exist. It reports a loss if the former table is gone.
+func (t *target) fetch(ctx context.Context) (*catalog.Table, error) {
+	former := t.formerUUID() // before the request, during which another task may create the table
 	loaded, err := t.writer.Catalog.Load(ctx, t.Name)
 	if err != nil && !catalog.IsNotFound(err) {
+		return nil, err
+	}
+	if former != "" && (loaded == nil && !t.waitsForTable() || loaded != nil && loaded.UUID != former) {
+		t.writer.ReportDropped()
+	}
+	return loaded, nil
+}
+
+func (t *target) load(ctx context.Context) error {
+	t.fresh = false
+	loaded, err := t.fetch(ctx)
+	if err != nil {
 		return err
 	}
 	if t.table != nil && (loaded == nil || loaded.UUID != t.table.UUID) {
-		if loaded == nil && !t.config.AutoCreate && !t.config.Dynamic {
+		if loaded == nil && t.waitsForTable() {
 			return missingTable() // it may come back
 		}
 		if t.table = nil; t.written.Swap(false) || len(t.offsets.Positions) > 0 {
-			t.writer.ReportReset("it was dropped or renamed")
+			t.writer.ReportDropped()
 		}
 		return table.ErrStale
 	}

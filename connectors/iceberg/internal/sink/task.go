@@ -75,7 +75,8 @@ func (t *Task) Start(_ context.Context, tc connectors.SinkTaskContext, config ma
 }
 
 // Open implements [connectors.Opener]. The tables are loaded again, for the offsets of the partitions' former owners.
-func (t *Task) Open(context.Context, []connectors.TopicPartition) error {
+func (t *Task) Open(_ context.Context, parts []connectors.TopicPartition) error {
+	t.router.expect(parts)
 	for _, target := range t.router.targets {
 		target.fresh = false
 	}
@@ -130,6 +131,9 @@ func (t *Task) put(ctx context.Context, records []data.Record) error {
 	if err := t.advance(ctx); err != nil {
 		return err
 	}
+	if err := t.router.checkDropped(ctx); err != nil {
+		return err
+	}
 	var p *partition
 	for i := range records {
 		r := &records[i]
@@ -140,6 +144,9 @@ func (t *Task) put(ctx context.Context, records []data.Record) error {
 			}
 		}
 		if r.OriginalOffset < p.next && !t.replaying {
+			if err := t.checkRepeat(p, r.OriginalOffset); err != nil {
+				return err
+			}
 			continue
 		}
 		var err error
@@ -218,6 +225,9 @@ func (t *Task) add(target *target, p *partition, e *event) {
 			t.schedule()
 		}
 		target.batch = target.writer.NewBatch(target.table.UUID)
+	}
+	if e.op == update {
+		t.assessUpdate(target, e)
 	}
 	t.keys -= target.batch.Keys()
 	t.bytes += target.apply(e)

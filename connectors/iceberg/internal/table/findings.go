@@ -19,8 +19,8 @@ const manySnapshots = 5000
 const rewriteText = "To write the missing rows again, stop the connector, set its offsets to the first missing " +
 	"records, and resume it."
 
-// ReportReset reports that the table lacks rows that the connector has committed. reason follows "because".
-func (w *Writer) ReportReset(reason string) {
+// reportReset reports that the table lacks rows that the connector has committed. reason follows "because".
+func (w *Writer) reportReset(reason string) {
 	connectors.ReportLoss(w.tc, connectors.Finding{Code: finding.TableReset, Subject: w.name,
 		Message: fmt.Sprintf("The table %s lacks committed rows, because %s.", w.name, reason),
 		Cure:    advice.Outside(rewriteText)})
@@ -28,7 +28,7 @@ func (w *Writer) ReportReset(reason string) {
 
 // reportLostCommit returns the error that fails the task. The finding outlasts a restart, which cannot notice the loss.
 func (w *Writer) reportLostCommit(ctx context.Context, lost lostCommit) error {
-	w.ReportReset(lost.Error())
+	w.reportReset(lost.Error())
 	if err := connectors.AwaitLosses(ctx, w.tc); err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (w *Writer) inspect(ctx context.Context, t *base, b *Batch, stored Offsets)
 	}
 	w.setUpkeep("snapshots", message, "Expire its snapshots regularly, for example with Spark's expire_snapshots.")
 	if rolledBack(t.Table, w.branch, stored.Snapshot) {
-		w.ReportReset("it was rolled back")
+		w.reportReset("it was rolled back")
 	}
 	for _, column := range b.Key {
 		if !b.truncates && !slices.Contains(stored.Key, column.ID) && t.predates(column) {

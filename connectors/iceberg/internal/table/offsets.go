@@ -22,6 +22,7 @@ type Range struct {
 	From        int64 // the offset that the table must have
 	First, Next int64 // the first record's offset, and the offset after the last record
 	Timestamp   int64 // of the last record
+	Truncation  int64 // see [Position]
 	Partitions  int32 // of the topic
 }
 
@@ -30,6 +31,8 @@ type Position struct {
 	Source
 	Next      int64 `json:"next-offset"`
 	Timestamp int64 `json:"timestamp-ms"`
+	// Truncation is the time of the last known truncation of the source before the records were read, or 0.
+	Truncation int64 `json:"truncation-ms,omitempty"`
 }
 
 // Offsets is the value of the table property [OffsetsProperty]. Snapshot summaries cannot replace it, because they
@@ -65,12 +68,12 @@ func (o *Offsets) index(s Source) int {
 	return slices.IndexFunc(o.Positions, func(p Position) bool { return p.Source == s })
 }
 
-// Next returns the offset below which the table has all its records of a source.
-func (o *Offsets) Next(s Source) int64 {
+// Of returns the position below which the table has all its records of a source.
+func (o *Offsets) Of(s Source) Position {
 	if i := o.index(s); i >= 0 {
-		return o.Positions[i].Next
+		return o.Positions[i]
 	}
-	return 0
+	return Position{}
 }
 
 // lostCommit is the error for an offset that has gone back.
@@ -80,7 +83,7 @@ type lostCommit struct{ error }
 func (o *Offsets) check(ranges map[Source]*Range) (committed bool, err error) {
 	committed = len(ranges) > 0
 	for s, r := range ranges {
-		stored := o.Next(s)
+		stored := o.Of(s).Next
 		if stored < r.From {
 			return false, lostCommit{fmt.Errorf("the catalog has lost a commit: the offset of %s-%d is %d, but %d was "+
 				"committed", s.Topic, s.Partition, stored, r.From)}
@@ -103,7 +106,7 @@ func (o *Offsets) advance(b *Batch) {
 		}
 	}
 	for s, r := range b.Ranges {
-		if p, i := (Position{s, r.Next, r.Timestamp}), o.index(s); i >= 0 {
+		if p, i := (Position{s, r.Next, r.Timestamp, r.Truncation}), o.index(s); i >= 0 {
 			o.Positions[i] = p
 		} else {
 			o.Positions = append(o.Positions, p)

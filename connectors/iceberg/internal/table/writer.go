@@ -145,6 +145,9 @@ func (w *Writer) Commit(ctx context.Context, b *Batch) error {
 	if err == nil {
 		err = w.retry(ctx, func(t *catalog.Table) error { return w.attempt(ctx, t, b) })
 	}
+	if err == nil {
+		w.setKnownUUID(b.uuid)
+	}
 	if lost, ok := errors.AsType[lostCommit](err); ok {
 		return w.reportLostCommit(ctx, lost)
 	}
